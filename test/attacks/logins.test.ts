@@ -118,7 +118,10 @@ function cases(): void {
   test('an invitation works once, also if it is sent twice at the same moment', async () => {
     const link = await world.invite('invited');
     const answers = await Promise.all(['first long password', 'second long password'].map((each) => world.nobody().accept(link, each)));
-    assert.deepEqual(answers.map(({ status }) => status).toSorted(), [303, 403]);
+    assert.deepEqual(
+      answers.map(({ status }) => status).toSorted((a, b) => a - b),
+      [303, 403],
+    );
     const late = world.nobody();
     assert.deepEqual([(await late.get(pathOf(link))).status, (await late.accept(link)).status, await late.name()], [403, 403, null]);
   });

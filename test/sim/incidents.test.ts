@@ -11,7 +11,6 @@ import { clusterIn } from '../../src/inspector/facts.ts';
 import { clusterAt } from '../../src/inspector/web/cluster-at.ts';
 import { IncidentSummary } from '../../src/daemon/incidents/summary.ts';
 import { frameOf } from '#inspector/feed-state.ts';
-import { clusterIn } from '../../src/inspector/facts.ts';
 import { gapsOf, incidentsOf } from '../../src/inspector/web/incidents.ts';
 import { isFullRun, slowTest } from '../extent.ts';
 import { assertPhasesAddUp } from '../phases.ts';

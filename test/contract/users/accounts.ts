@@ -18,7 +18,7 @@ export function accountTests(world: World): void {
   const hasEvent = (code: string, fields: object): Promise<unknown> =>
     until(`the event ${code}`, () =>
       world.events.some(
-        (event) => event.code === code && Object.entries(fields).every(([key, value]) => (event.fields as any)[key] === value),
+        (event) => event.code === code && Object.entries(fields).every(([key, value]) => Reflect.get(event.fields, key) === value),
       ),
     );
 
@@ -110,7 +110,7 @@ export function accountTests(world: World): void {
     await erin.json('POST', 'api/contents/shared.txt/checkpoints', {});
     await fred.json('DELETE', 'api/contents/shared.txt');
     const { versions } = await erin.json('GET', 'api/regent/versions?path=shared.txt');
-    const listed = versions.map(({ kind, author }: any) => `${kind} by ${author}`);
+    const listed = versions.map(({ kind, author }: Record<string, string>) => `${kind} by ${author}`);
     assert.deepEqual(listed, ['deleted by fred', 'checkpoint by erin', 'save by erin']);
 
     await erin.json('PUT', 'lab/api/workspaces/default', { data: { mine: 1 }, metadata: { id: 'default' } });
@@ -150,7 +150,8 @@ export function accountTests(world: World): void {
   });
 
   test('a new gateway clears the record of a dead one on its host, and a stopped one its own', async () => {
-    const ports = async () => [...(await world.accounts.store.snapshot()).gateways.values()].map(({ name }) => name.split(':')[1]).sort();
+    const ports = async () =>
+      [...(await world.accounts.store.snapshot()).gateways.values()].map(({ name }) => name.split(':')[1] ?? '').sort();
     const crashed = await world.addGateway();
     await until('it has a record', async () => (await ports()).length === 2);
     await crashed.stop();

@@ -62,10 +62,10 @@ export class Client {
     return this.send('POST', path, new URLSearchParams(fields).toString(), form);
   }
 
-  async json<T = any>(method: string, path: string, body?: object): Promise<T> {
+  async json(method: string, path: string, body?: object) {
     const answer = await this.send(method, path, body);
     assert.ok(answer.status < 300, `${method} ${path}: ${answer.status} ${answer.body}`);
-    return JSON.parse(answer.body || 'null') as T;
+    return JSON.parse(answer.body || 'null');
   }
 
   save(path: string, content: string): Promise<unknown> {

@@ -17,8 +17,7 @@ export interface Provider {
   close(): void;
 }
 
-const load = (name: string): Promise<any> =>
-  import(pathToFileURL(createRequire(join(installFixture('oidc').folder, 'package.json')).resolve(name)).href);
+const load = (name: string) => import(pathToFileURL(createRequire(join(installFixture('oidc').folder, 'package.json')).resolve(name)).href);
 
 async function serve(create: (issuer: string) => RequestListener): Promise<Omit<Provider, 'signIn'>> {
   const server = createServer().unref();

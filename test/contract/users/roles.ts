@@ -53,7 +53,7 @@ export function roleTests(world: World): void {
     [editor, viewer] = [await world.user('edith'), await world.user('victor', 'viewer')];
     world.shell(`echo visible > x; echo ${secret} | tee /shared/home/key .hidden; echo {\\"type\\":\\"${secret}\\"} > /shared/home/a.json
       ln -s /shared/home home; ln -s /shared/home/key key; ln -s .hidden unhidden; mkdir sub; ln -s ../x sub/inner`);
-    const routes = Object.entries(await editor.json<Record<string, string>>('GET', 'routes'));
+    const routes = Object.entries((await editor.json('GET', 'routes')) as Record<string, string>);
     assert.ok(routes.length > 50, 'the extension has found the routes');
     for (const [pattern, path] of routes) assert.match(path, new RegExp(`^${pattern.replaceAll('(?P<', '(?<')}`), 'the sample fits');
     paths = [...new Set(routes.map(([, path]) => (path.startsWith(world.base) ? path.slice(world.base.length) : path)))];
