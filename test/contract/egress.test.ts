@@ -217,6 +217,9 @@ function cases(): void {
   test("a request waits for the next daemon's proxy, which uses the site's proxy", async () => {
     await setEgress('internet,mirror.test');
     reconciler.stop();
+    // A request that reaches the dying proxy is lost with it.
+    const connect = () => login('socat /dev/null UNIX-CONNECT:/run/regent/egress.sock');
+    await until('the old proxy has gone', async () => /failed: /.test(await connect()), 20_000, 100);
     const waiting = urlopen('https://remote.test/data.txt');
     reconciler = new EgressReconciler({ ...options, upstream: siteProxy, bypass: ['mirror.test'] });
     await setEgress('internet,mirror.test');
