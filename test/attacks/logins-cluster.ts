@@ -6,6 +6,7 @@ import { after, before, test } from 'node:test';
 import type { Browser } from 'playwright-core';
 import { ApiClient } from '../../src/api/client.ts';
 import { getTokens } from '../../src/api/routes/access.ts';
+import { jobRoutes } from '../../src/api/routes/jobs.ts';
 import { readClusterFiles, socketPath } from '../../src/targets/local/access/cluster-files.ts';
 import { servicesFolder } from '../../src/targets/local/description.ts';
 import { servicePid } from '../../src/targets/local/services.ts';
@@ -27,8 +28,9 @@ writeFileSync(secretFile, clientSecret, { mode: 0o600 });
 const sso = { issuer: provider.issuer, 'client-id': clientId, 'secret-file': secretFile, editors: '@example.org' };
 export const loginOptions = ['--logins', ...Object.entries(sso).map(([flag, value]) => `--oidc-${flag}=${value}`)];
 
+const api = new ApiClient({ socket: socketPath(name) });
 const stranger = (): Client => new Client(Number(listen.split(':')[1]));
-const jupyterToken = async (): Promise<string> => (await new ApiClient({ socket: socketPath(name) }).call(getTokens, undefined)).jupyter;
+const jupyterToken = async (): Promise<string> => (await api.call(getTokens, undefined)).jupyter;
 
 async function addUser(user: string): Promise<Client> {
   const client = stranger();
@@ -68,7 +70,7 @@ export function loginTests(): void {
     const added = await page.request.post(`${url}api/regent/jobs/add`, { headers, data: job });
     assert.equal((await added.json()).job?.owner, 'ada@example.org', await added.text());
     assert.match(await regent('users', 'remove', 'ADA@example.org'), /Removed ada@example.org\.\nPaused the job "daily"/);
-    assert.match(await regent('jobs', 'list'), /^daily .* paused /m);
+    assert.ok((await api.call(jobRoutes.show, { job: 'daily' })).job.isPaused);
     assert.equal(await statusOfPage(), 403);
     await page.context().close();
     const { decisions } = await healthy([killed]);
