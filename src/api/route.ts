@@ -23,6 +23,8 @@ export interface Route<Input, Output> extends Operation<Input> {
   readonly response: Schema<Output>;
   /** For a response that is text instead of JSON. */
   readonly contentType?: string;
+  /** The response holds a user's data, so nothing in it is rewritten as a suggested command. */
+  readonly isVerbatim?: true;
 }
 
 /** Responds with one JSON object per line. The last is `{"done":true}` or an error. */

@@ -87,7 +87,7 @@ export class ApiServer {
       const output = await handler(input as never, { signal, client, send });
       if (route.kind === 'stream') send({ done: true });
       else {
-        const body = route.contentType === undefined ? encode(output) : output;
+        const body = route.contentType === undefined ? (route.isVerbatim === true ? JSON.stringify : encode)(output) : output;
         response.writeHead(200, { 'content-type': route.contentType ?? 'application/json' }).end(body);
       }
     } catch (error) {

@@ -67,6 +67,7 @@ const change = (action: string, summary: string) =>
     method: 'POST',
     path: `/v1/jobs/${action}`,
     summary,
+    isVerbatim: true,
     request: s.object(named),
     response: s.object({ job }),
   }) as const;
@@ -78,6 +79,7 @@ export const jobRoutes = {
     method: 'GET',
     path: '/v1/jobs',
     summary: 'List the jobs, each with its latest run only',
+    isVerbatim: true,
     response: s.object({ jobs: s.array(job) }),
   }),
   add: route({
@@ -85,6 +87,7 @@ export const jobRoutes = {
     method: 'POST',
     path: '/v1/jobs',
     summary: 'Add a job',
+    isVerbatim: true,
     request: s.object({
       notebook,
       schedule: s.optional(schedule),
@@ -107,6 +110,7 @@ export const jobRoutes = {
     method: 'GET',
     path: '/v1/jobs/logs',
     summary: "Read a page of a run's text output. An empty page is the end so far",
+    isVerbatim: true,
     request: s.object({ ...named, run: s.optional(s.integer('Default: the latest that started')), offset: s.optional(s.integer()) }),
     response: s.object({ run, text: s.string(), offset: s.integer('Of the next page') }),
   }),
