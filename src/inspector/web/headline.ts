@@ -28,8 +28,7 @@ export function headlineOf(facts: ClusterFacts, isLed: boolean): Headline {
           title: 'No daemon is active',
           why:
             'Showing the last known state. ' +
-            `${refusingIn(facts).length === 0 ? 'The containers keep running' : 'Jupyter is unreachable'}; repairs resume when a daemon ` +
-            'is active.',
+            `${refusingIn(facts).length === 0 ? 'It may no longer hold' : 'Jupyter is unreachable'}; repairs resume when a daemon is active.`,
         };
   }
   const members = membersIn(facts).length;
@@ -37,7 +36,7 @@ export function headlineOf(facts: ClusterFacts, isLed: boolean): Headline {
   if (facts.whole && members === facts.size) {
     const serving =
       `${sayCount(facts.size, 'container')}, all members of etcd; ` +
-      `${nameIn(containers.find(({ taskId }) => taskId === facts.leader?.taskId))} leads and serves Jupyter.`;
+      `${nameIn(containers.find(({ taskId }) => taskId === facts.leader?.taskId))} leads and serves Jupyter.${riskIn(facts)}`;
     const problems = problemsIn(facts);
     return problems.length === 0
       ? { tone: 'good', title: 'Healthy', why: serving }
@@ -58,6 +57,13 @@ export function headlineOf(facts: ClusterFacts, isLed: boolean): Headline {
     title: members === facts.size ? (describeUnresponsive(facts) ?? 'Converging') : `${members} of ${facts.size} containers are members`,
     why: explainDegraded(facts),
   };
+}
+
+/** A cluster that has replaced the container of a lost host is complete, but may not survive the loss of another. */
+function riskIn(facts: ClusterFacts): string {
+  const byAgent = Map.groupBy(membersIn(facts), ({ agentId }) => facts.agents[agentId ?? '']?.hostname);
+  const [hostname] = [...byAgent].find(([, members]) => members.length > 1 && 2 * members.length >= facts.size) ?? [];
+  return hostname === undefined ? '' : ` Losing ${hostname} would lose etcd's quorum.`;
 }
 
 export function membersIn({ containers }: ClusterFacts): ContainerFacts[] {

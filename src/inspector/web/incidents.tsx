@@ -174,13 +174,14 @@ interface RowProps {
 
 function Row({ id, incident, moment, isOpen }: RowProps) {
   const { store } = moment;
-  const { seq, startMs, endMs, silentMs, cause, steps } = incident;
+  const { seq, startMs, endMs, silentMs, cause, steps, failovers } = incident;
+  const atLeast = failovers.some(({ isLowerBound }) => isLowerBound) ? 'at least ' : '';
   const toggle = (): void => (isOpen ? session.go({ incident: null }) : openIncident(incident, endMs));
   return (
     <tr aria-current={isOpen}>
       {id !== null && <td>{id}</td>}
       <td>{sayWhen(startMs)}</td>
-      <td className={silentMs > 0 ? 'bad' : ''}>{silentMs === 0 ? '–' : sayDuration(silentMs)}</td>
+      <td className={silentMs > 0 ? 'bad' : ''}>{silentMs === 0 ? '–' : atLeast + sayDuration(silentMs)}</td>
       <td>{endMs === null ? `${sayDuration(durationMs(incident, store.atMs))}, ongoing` : sayDuration(endMs - startMs)}</td>
       <td>
         <button type="button" className="inline cause" aria-expanded={isOpen} onClick={toggle}>

@@ -22,7 +22,7 @@ function noteOnElection({ kind, isLowerBound, phases }: Failover): string | null
 
 /** @param atMs the selected time */
 export function Waterfall({ failover, atMs }: { readonly failover: Failover; readonly atMs: number }) {
-  const { phases, detectionMs = null, downtimeMs, isLowerBound, kind } = failover;
+  const { phases, detectionMs = null, downtimeMs, isLowerBound, kind, from, to } = failover;
   if (phases === undefined) return null;
   const [fromMs, toMs] = [failover.atMs - (detectionMs ?? 0), failover.atMs + downtimeMs];
   const lengths = [detectionMs ?? 0, ...failoverPhases.map((phase) => phases[`${phase}Ms`])];
@@ -33,6 +33,7 @@ export function Waterfall({ failover, atMs }: { readonly failover: Failover; rea
       <figcaption>
         Downtime of the {kind}: {isLowerBound ? 'at least ' : ''}
         <strong>{sayMs(downtimeMs)}</strong>
+        {from.agent !== null && to.agent !== null && from.agent !== to.agent && `. Jupyter moved from ${from.agent} to ${to.agent}.`}
       </figcaption>
       {(['detection', ...failoverPhases] as const).map((phase, index) => {
         const [name, meaning] = labels[phase];

@@ -50,6 +50,12 @@ test('the headline of a healthy cluster names the container that serves Jupyter'
   });
 });
 
+test('the headline of a healthy cluster names a host that holds a quorum', () => {
+  const containers = Object.fromEntries(['a', 'b', 'a'].map((agentId, slot) => [slot, container(slot, { agentId })]));
+  const facts = { ...healthyCluster, containers, agents: { a: { hostname: 'host1' }, b: { hostname: 'host2' } } };
+  assert.match(headlineOf(facts, true).why, /Losing host1 would lose etcd's quorum/);
+});
+
 test('the headline reports an unresponsive member, unavailable storage and an unreachable master', () => {
   for (const [facts, expectedTitle, expectedTone] of [
     [
