@@ -36,5 +36,5 @@ export function call<Action extends keyof Outputs>(action: Action, input: object
   return request(`api/regent/jobs/${action}`, { method: 'POST', body: JSON.stringify(input) });
 }
 
-export const formatTime = (atMs: number): string => new Date(atMs).toLocaleString();
+export const formatTime = (atMs: number): string => new Date(atMs).toLocaleString(undefined, { timeZoneName: 'short' });
 export const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error));

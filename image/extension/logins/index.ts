@@ -4,6 +4,7 @@ import { IEditorExtensionRegistry } from '@jupyterlab/codemirror';
 import { PageConfig } from '@jupyterlab/coreutils';
 import { EditorState, Prec } from '@codemirror/state';
 import { Widget } from '@lumino/widgets';
+import { watchSession } from './session-watch.ts';
 import './style.css';
 
 /** Any other command is hidden, including those that an extension adds. */
@@ -52,6 +53,7 @@ const plugin: JupyterFrontEndPlugin<void> = {
     const item = new Widget({ node: link });
     item.id = 'regent-user';
     app.shell.add(item, 'top', { rank: 1_000 });
+    void watchSession();
     if (role === 'viewer') restrict(app, editors);
   },
 };

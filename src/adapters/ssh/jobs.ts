@@ -17,7 +17,7 @@ const pollTimeoutMs = 5_000;
 /** No other run starts meanwhile. */
 const startTimeoutMs = 2_000;
 /** Stored like a secret, because only secrets outlive `down` in the infra etcd. */
-const markSecret = 'job-ledger-mark';
+export const markSecret = 'job-ledger-mark';
 
 type Fields = Readonly<Record<string, unknown>>;
 export type AskJobs = (node: Node, call: Fields & { readonly op: string }, signal: AbortSignal) => Promise<unknown>;

@@ -18,6 +18,7 @@ export type JobActions = {
 };
 
 const askTimeoutMs = 25_000;
+const onCluster = { next: 'The path is relative to /shared/notebooks on the cluster.' };
 
 function refuse(field: string, expected: string): never {
   throw new UsageError(`invalid ${field.replace(/Ms$/, '')}: expected ${expected}`);
@@ -77,7 +78,7 @@ export function createJobActions(scheduler: Scheduler, askJobs: AskJobs, nodes: 
       // This also fails early if the cluster is paused or has no ledger.
       await scheduler.submit({ kind: 'refresh', id: idOf() });
       const { error, warnings } = await ask({ op: 'check', order: { notebook: definition.notebook, parameters: definition.parameters } });
-      if (typeof error === 'string') throw new UsageError(lineOf(error));
+      if (typeof error === 'string') throw new UsageError(lineOf(error), error.startsWith('cannot read') ? onCluster : {});
       const job = jobIn(await scheduler.submit({ kind: 'add', id, definition }), definition.name);
       const nextTimesMs: number[] = [];
       for (let atMs = job.nextMs; atMs !== null && nextTimesMs.length < 3; atMs = nextDueMs(job, atMs)) nextTimesMs.push(atMs);

@@ -97,7 +97,7 @@ export const idRule: Rule = matches(/^[\w-]{1,80}$/, 'up to 80 letters, digits a
 export const timeRule: Rule = between(0, Number('9'.repeat(14)), 'a time');
 export const pathRule: Rule = matches(
   /^(?!\/|(?:.*\/)?\.\.?(?:\/|$))[^\p{Cc}\p{Cs}\u2028\u2029]{1,1024}$/u,
-  "a path within Jupyter's root folder",
+  'a path in /shared/notebooks on the cluster',
 );
 
 function areParameters(value: unknown): boolean {

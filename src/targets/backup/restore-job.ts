@@ -3,6 +3,7 @@ import { mkdirSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import type { RepositoryAccess } from '../../adapters/backup/access.ts';
 import { fileFlags, isFile } from '../../adapters/backup/host-files.ts';
+import { markSecret } from '../../adapters/ssh/jobs.ts';
 import { accountsSecret, type Manifest } from '../../adapters/backup/manifest.ts';
 import type { BackupRepository } from '../../adapters/backup/repository.ts';
 import { restoreShare } from '../../adapters/backup/restore-share.ts';
@@ -69,13 +70,15 @@ export function writePrivateFile(path: string, content: Buffer | string): void {
 
 export function announceRestore({ backup, manifest }: RestoreJob, output: Output): void {
   if (!output.quiet && !output.json) output.err(`regent: restoring ${describeBackup(backup)}\n`);
-  warnOfAccounts(manifest, output);
+  warnOfRestoredState(manifest, output);
 }
 
-export function warnOfAccounts({ secrets }: Manifest, output: Output): void {
+export function warnOfRestoredState({ secrets }: Manifest, output: Output): void {
   const advice = 'Check `./regent users list`, and end the old sessions with `./regent rotate --token`';
   if (accountsSecret in secrets)
     warn(output, `users who were removed after this backup return, with their passwords and tokens. ${advice}`);
+  if (markSecret in secrets)
+    warn(output, 'any jobs are paused, because the original cluster may still run them. See `./regent jobs list`, and resume them');
 }
 
 export function restoreFiles(

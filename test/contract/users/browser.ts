@@ -68,6 +68,8 @@ export function browserTests(world: World): void {
     await page.getByLabel('Password').fill(password);
     await page.keyboard.press('Enter');
     await page.getByRole('link', { name: 'vera (viewer)' }).waitFor();
+    await world.regent('users', 'remove', 'vera');
+    await page.getByText('Your session has ended').waitFor();
     await page.context().close();
   });
 

@@ -138,6 +138,7 @@ export function backupTests(): void {
     assert.equal(await repeated.ended, 0, repeated.output());
 
     assert.deepEqual(await contents(), expected);
+    assert.match(repeated.output(), /jobs are paused/);
     await assertRestoredJobIsPaused();
     const outside = new GatewayClient(listen, readClusterFiles(name).settings['tls-cert']);
     const response = await outside.ask('/files/sample/two%20words', { headers: { authorization: `token ${expected.token}` } });

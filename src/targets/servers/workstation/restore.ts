@@ -7,7 +7,7 @@ import { planText, printDeployed } from './report.ts';
 import { openBackup, type RestoreRequest } from '../../backup/open-backup.ts';
 import { sourcesOf } from '../../../config/sources.ts';
 import { UsageError } from '../../../domain/errors.ts';
-import { warnOfAccounts } from '../../backup/restore-job.ts';
+import { warnOfRestoredState } from '../../backup/restore-job.ts';
 
 export async function restoreToServers(path: string, request: RestoreRequest, output: Output): Promise<void> {
   const { options } = request;
@@ -15,7 +15,7 @@ export async function restoreToServers(path: string, request: RestoreRequest, ou
   if (overridden !== undefined) throw new UsageError(`--${overridden} does not apply to servers`, { next: `Set it in ${path}.` });
   const { repository, backup, manifest } = await openBackup(request);
   const file = readClusterFile(path);
-  warnOfAccounts(manifest, output);
+  warnOfRestoredState(manifest, output);
   const deployed = await converge(file, options, output, {
     backup: {
       id: backup.id,
