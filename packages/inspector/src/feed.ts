@@ -22,9 +22,9 @@ const segmentSize = 1_000;
 /** How many of the newest complete segments keep all events of routine actors. */
 const uncompactedSegments = 5;
 /** The longest quiet period that one summary covers. */
-const summarySpanMs = 30 * 60_000;
+const summarySpanMs = 3 * 3_600_000;
 /** A summary counts as at least this many events, which take as much memory as its copy of the state. */
-const summaryWeight = 150;
+const summaryWeight = 1_000;
 /** The ring's size limit, in characters. A limit on the count is not enough, because a foreign program's events may be large. */
 const ringCharacters = 48 * 1024 * 1024;
 /** Two fractions of `ringCharacters`: the size of one segment, and the size of the ring's newest part, which keeps all large snapshots. */
