@@ -39,7 +39,7 @@ async function timeOpening(): Promise<Row> {
     times.push(Math.round(Number(await visitor.page.evaluate('window.shownMs'))));
   }
   const ms = median(times);
-  return { what: 'A stored incident opens', measured: `${ms} ms, max ${Math.max(...times)} ms`, ratio: 1_000 / ms, atLeast: 1 };
+  return { what: 'A stored incident opens', measured: `${ms} ms, max ${Math.max(...times)} ms`, figure: ['incidents.open', ms / 1_000] };
 }
 
 /** Two feeds get the same events. The one without summaries is that of 0.4.0. */
@@ -77,8 +77,8 @@ async function compareTimelines(): Promise<readonly Row[]> {
     `${now[key].toFixed(1)} ${unit}; without summaries ${before[key].toFixed(1)}`;
   return [
     { what: 'A quiet timeline reaches back', measured: both('hours', 'h'), ratio: now.hours / Math.min(24, quietHours - 1), atLeast: 1 },
-    { what: 'Its memory', measured: both('kb', 'kB'), ratio: before.kb / now.kb, atLeast: 1 },
-    { what: 'Its CPU time', measured: both('busyMs', 'ms'), ratio: before.busyMs / now.busyMs, atLeast: 1 / 1.05 },
+    { what: 'Its memory', measured: both('kb', 'kB'), figure: ['incidents.memory', now.kb / before.kb] },
+    { what: 'Its CPU time', measured: both('busyMs', 'ms'), figure: ['incidents.cpu', now.busyMs / before.busyMs] },
   ];
 }
 
