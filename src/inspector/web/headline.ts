@@ -28,7 +28,8 @@ export function headlineOf(facts: ClusterFacts, isLed: boolean): Headline {
           title: 'No daemon is active',
           why:
             'Showing the last known state. ' +
-            `${refusingIn(facts).length === 0 ? 'It may no longer hold' : 'Jupyter is unreachable'}; repairs resume when a daemon is active.`,
+            `${refusingIn(facts).length === 0 ? 'It may no longer hold' : 'Jupyter is unreachable'}; repairs resume when a daemon ` +
+            'is active.',
         };
   }
   const members = membersIn(facts).length;
