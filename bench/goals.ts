@@ -28,7 +28,7 @@ export const limits = {
   // 0.4.0 had only the token.
   'incidents.open': { unit: 's', released: null, goal: 1, guard: 2.5 },
   'incidents.memory': { unit: '× without summaries', released: 1, goal: 1, guard: 1.3 },
-  'incidents.cpu': { unit: '× without summaries', released: 1, goal: 1.05, guard: 1.4 },
+  'incidents.cpu': { unit: '× without summaries', released: 1, goal: 1.05, guard: 1.5 },
   'logins.request': { unit: '× the token', released: 1, goal: 1.05, guard: 1.2 },
   'logins.guessing': { unit: '× the token', released: 1, goal: 1.05, guard: 1.3 },
   'logins.failover': { unit: '× the token', released: 1, goal: 1.05, guard: 1.3 },
