@@ -37,6 +37,12 @@ function parseDuration(flag: string, text: string): number {
   return ms;
 }
 
+/** In the largest unit that is exact, as the options take it. */
+function formatDuration(ms: number): string {
+  if (ms > 0 && ms % 3_600_000 === 0) return `${ms / 3_600_000}h`;
+  return ms > 0 && ms % 60_000 === 0 ? `${ms / 60_000}m` : `${ms / 1000}s`;
+}
+
 function parseParameters(given: readonly string[]): Record<string, string> {
   const pairs = given.map((each) => {
     if (each.indexOf('=') < 1) throw new UsageError(`--param: "${each}" is not NAME=VALUE`);
@@ -95,7 +101,10 @@ function jobText(job: DescribedJob): string {
     ['Schedule', job.schedule === null ? job.description : `${job.schedule}: ${job.description}`],
     ['Next', nextOf(job)],
     ...Object.entries(job.parameters).map(([name, value]) => ['Parameter', `${name}=${JSON.stringify(value)}`]),
-    ['Limits', `timeout ${job.timeoutMs / 1000} s, deadline ${job.deadlineMs / 1000} s, retries ${job.retries}, keep ${job.keep}`],
+    [
+      'Limits',
+      `timeout ${formatDuration(job.timeoutMs)}, deadline ${formatDuration(job.deadlineMs)}, retries ${job.retries}, keep ${job.keep}`,
+    ],
     ['Overlap', job.overlap],
     ...(job.owner === null ? [] : [['Owner', job.owner]]),
   ]);
