@@ -1,4 +1,5 @@
 /** What commands need from a cluster, whichever way it runs: locally (`up`), on servers (`deploy`) or on external engines (`run`). */
+import type { RepositoryAccess } from '../adapters/backup/access.ts';
 import type { LoginGrant } from '../adapters/ssh/operator-login.ts';
 import type { ApiClient } from '../api/client.ts';
 import type { Verification } from '../api/routes/diagnostics.ts';
@@ -27,8 +28,12 @@ export interface Target {
    * @throws {RegentError} `REGENT_USAGE`, `REGENT_NOT_UP`, or an error of `ApiClient`
    */
   readonly connect: () => Promise<Cluster>;
-  /** Connects for a backup to a repository that is not the configured one, and whose credentials travel with the request. */
-  readonly connectForBackup: (location: string) => Promise<Cluster>;
+  /**
+   * Connects for a backup to a repository that is not the configured one, and whose credentials travel with the request.
+   *
+   * @param files the files that the credentials came from, by flag
+   */
+  readonly connectForBackup: (repository: RepositoryAccess, files: Readonly<Record<string, string>>) => Promise<Cluster>;
   /** Whether users can work. They can without a daemon, so this also asks the gateway. */
   readonly readiness: () => Promise<Readiness>;
   /** Prints logs, and resolves to the exit status. */

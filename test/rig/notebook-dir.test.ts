@@ -10,9 +10,10 @@ import { restoreShare } from '../../src/adapters/backup/restore-share.ts';
 import { readSettings } from '../../src/domain/settings.ts';
 import { clusterPaths, writeDescription, type LocalCluster } from '../../src/targets/local/description.ts';
 import { removeFolder, unmountUnder } from '../../src/targets/local/mounts.ts';
-import { chooseNotebookDir, refuseNamedFiles } from '../../src/targets/local/notebook-dir/choose.ts';
+import { chooseNotebookDir } from '../../src/targets/local/notebook-dir/choose.ts';
 import { linkNotebooks, unlinkNotebooks } from '../../src/targets/local/notebook-dir/link.ts';
 import { mountNotebookDir, notebookDirWarnings } from '../../src/targets/local/notebook-dir/mount.ts';
+import { refuseNamedFiles, refuseRepository } from '../../src/targets/local/notebook-dir/named-files.ts';
 import { clusterName } from '../cluster-name.ts';
 
 const [name, otherName] = [clusterName('n'), clusterName('m')];
@@ -79,9 +80,28 @@ test('unsuitable folders are refused with the reason', async () => {
   };
   for (const [folder, reason] of Object.entries(reasons)) await assert.rejects(choose(join(work, folder)), reason);
   await assert.rejects(choose(userFolder('ramfs/a')), /is on ramfs/);
-  for (const flag of ['backup-repository', 'backup-password-file', 'tls-key', 'requirements', 'image'])
-    await assert.rejects(choose(userFolder('a'), { more: { [flag]: join(work, 'a/x') } }), new RegExp(`contains the ${flag}`));
-  assert.throws(() => refuseNamedFiles(join(work, 'a'), readSettings([]), join(work, 'a/regent.yaml')), /contains the config file/);
+});
+
+test('a folder is refused if it holds a file that root uses, or is inside the backup repository', async () => {
+  const folder = userFolder('a');
+  const tls = { 'tls-cert': join(work, 'cert'), 'tls-key': join(work, 'key') };
+  for (const flag of ['backup-repository', 'backup-password-file', 'tls-key', 'tls-cert', 'requirements', 'image', 'oidc-secret-file'])
+    await assert.rejects(choose(folder, { more: { ...tls, [flag]: join(folder, 'x') } }), new RegExp(`contains the ${flag}`));
+  assert.throws(() => refuseNamedFiles(folder, readSettings([]), join(folder, 'regent.yaml')), /contains the config file/);
+  sh(`ln -s a link; echo SSH_IDENTITY_FILE=${folder}/id > credentials`);
+  await assert.rejects(choose(folder, { more: { 'backup-repository': join(work, 'link/new/backups') } }), /contains the backup-repository/);
+  await assert.rejects(choose(folder, { more: { 'backup-credentials-file': join(work, 'credentials') } }), /contains the SSH_IDENTITY/);
+  await assert.rejects(choose(folder, { more: { 'backup-repository': work } }), /is inside the backup repository/);
+});
+
+test('the same holds for the repository and the files that `backup` names', () => {
+  const folder = userFolder('a');
+  const check = (location, files = {}, variables = {}) => refuseRepository(folder, { location, password: 'x', variables }, files);
+  assert.throws(() => check(join(folder, 'backups')), /contains the repository/);
+  assert.throws(() => check(work), /is inside the backup repository/);
+  assert.throws(() => check('sftp:host:/x', { 'password-file': join(folder, 'x') }), /contains the password-file/);
+  assert.throws(() => check('sftp:host:/x', {}, { SSH_IDENTITY_FILE: join(folder, 'x') }), /contains the SSH_IDENTITY_FILE/);
+  assert.doesNotThrow(() => check(join(work, 'ab'), { 'password-file': join(work, 'password') }));
 });
 
 test("a folder that overlaps a stopped cluster's folder or state is refused, also through a link or a bind mount", async () => {

@@ -1,6 +1,6 @@
 import { createBackup } from '../../api/routes/backups.ts';
 import { describeBackup, formatSize, formatTime } from '../../targets/backup/format.ts';
-import { givenRepository } from '../../targets/backup/repository-options.ts';
+import { credentialFilesOf, givenRepository } from '../../targets/backup/repository-options.ts';
 import { findTarget } from '../../targets/find-target.ts';
 import { Progress, table, warn, printResult, type Output } from '../../util/output.ts';
 import { readBackups } from '../../targets/backup/list.ts';
@@ -14,7 +14,9 @@ export async function backup(options: Options, output: Output, [action]: readonl
 async function create(options: Options, output: Output): Promise<void> {
   const repository = givenRepository(options, process.env);
   const target = await findTarget(options);
-  const { api } = await (repository === undefined ? target.connect() : target.connectForBackup(repository.location));
+  const { api } = await (repository === undefined
+    ? target.connect()
+    : target.connectForBackup(repository, credentialFilesOf(options, process.env)));
   const progress = new Progress(output);
   await progress.phase('backup', () =>
     api.stream(createBackup, repository === undefined ? {} : { repository }, ({ bytes, backup: saved }) => {

@@ -11,6 +11,15 @@ import { warnIfAmbiguous } from '../../config/warnings.ts';
 /** Also expands a leading tilde, which a shell does not do in `--option=~/path`. */
 export const absolutePath = (path: string): string => resolve(path.replace(/^~(?=\/|$)/, homedir));
 
+/** The absolute paths of the files that hold the credentials of --repository, by flag. */
+export function credentialFilesOf(options: Options, environment: NodeJS.ProcessEnv): Readonly<Record<string, string>> {
+  const { passwordFile = environment['RESTIC_PASSWORD_FILE'], credentialsFile } = options as Readonly<Record<string, string | undefined>>;
+  return {
+    ...(passwordFile !== undefined && { 'password-file': absolutePath(passwordFile) }),
+    ...(credentialsFile !== undefined && { 'credentials-file': absolutePath(credentialsFile) }),
+  };
+}
+
 /** The repository that --repository names; `undefined` without that option. */
 export function givenRepository(options: Options, environment: NodeJS.ProcessEnv): RepositoryAccess | undefined {
   const { repository, passwordFile, credentialsFile } = options as Readonly<Record<string, string | undefined>>;
@@ -18,8 +27,8 @@ export function givenRepository(options: Options, environment: NodeJS.ProcessEnv
     if ((passwordFile ?? credentialsFile) !== undefined) throw new UsageError('--password-file and --credentials-file need --repository');
     return undefined;
   }
-  const file = passwordFile ?? environment['RESTIC_PASSWORD_FILE'];
-  const password = file === undefined ? environment['RESTIC_PASSWORD'] : readSettingFile(absolutePath(file), '--password-file');
+  const file = credentialFilesOf(options, environment)['password-file'];
+  const password = file === undefined ? environment['RESTIC_PASSWORD'] : readSettingFile(file, '--password-file');
   if (password === undefined)
     throw new UsageError('--repository needs a password', { next: 'Pass --password-file FILE, or set RESTIC_PASSWORD.' });
   warnIfAmbiguous('repository', 'LOCATION', repository);

@@ -11,7 +11,11 @@ export function localTarget(name: string): Target {
   const savedSettings = async (): Promise<SettingValues> => readSavedSettings(clusterPaths(name), null).settings;
   return {
     connect,
-    connectForBackup: connect,
+    async connectForBackup(repository, files) {
+      const { notebookDir } = readClusterFiles(name).cluster;
+      if (notebookDir !== undefined) (await import('./notebook-dir/named-files.ts')).refuseRepository(notebookDir.path, repository, files);
+      return await connect();
+    },
     readiness: async () =>
       (await import('../operations/readiness.ts')).readReadiness(connect, () => {
         const { settings } = readClusterFiles(name);

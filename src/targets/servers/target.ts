@@ -24,7 +24,7 @@ export function serversTarget(selection: DeployedSelection, { name, config }: Op
 
   return {
     connect: async () => serversCluster(await open()),
-    async connectForBackup(location) {
+    async connectForBackup({ location }) {
       if (location.startsWith('/'))
         throw new UsageError('--repository: a folder would be on whichever host has the active daemon, and be lost with that host', {
           next: 'Give an sftp: or s3: location. For a folder that every control host mounts, set backup-repository and deploy again.',

@@ -20,7 +20,7 @@ import { readClusterFiles } from './cluster-files.ts';
 import type { Options } from '../../../config/options.ts';
 import type { Cluster } from '../../target.ts';
 import { mergeSettings, type MergedSettings } from '../lifecycle/merge-settings.ts';
-import { refuseNamedFiles } from '../notebook-dir/choose.ts';
+import { refuseNamedFiles } from '../notebook-dir/named-files.ts';
 import { phasesOf, type Output } from '../../../util/output.ts';
 import { localSettings } from '../lifecycle/start-settings.ts';
 import { imageArchive } from '../../../provision/image/provide.ts';

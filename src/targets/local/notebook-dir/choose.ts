@@ -1,7 +1,6 @@
 /** Decides whether a folder of the host may become Jupyter's root. Changes nothing. */
 import { readdirSync, statSync, type BigIntStats } from 'node:fs';
 import { dirname, resolve } from 'node:path';
-import { expandHome } from '../../../config/paths.ts';
 import { UsageError } from '../../../domain/errors.ts';
 import { hint } from '../../../domain/hint.ts';
 import type { Settings } from '../../../domain/settings.ts';
@@ -14,6 +13,7 @@ import { isUserMountPath, readFormerDescription, stateRoot, type NotebookDir } f
 import { isMountPoint, mounts, unescapeField } from '../mounts.ts';
 import { otherClusters } from '../settings.ts';
 import { identityOf, requireMountable } from './mount.ts';
+import { refuseNamedFiles } from './named-files.ts';
 import { contains, isAtOrBelow, overlaps, placeOf, type Place } from './place.ts';
 
 /** Local file systems with owners, hard links, locks and atomic renames. */
@@ -21,17 +21,6 @@ const fileSystems = /^(ext[234]|xfs|btrfs|zfs|f2fs|bcachefs|jfs|tmpfs|overlay)$/
 /** Removable disks are mounted in /run/media. */
 const systemFolder =
   /^\/(bin|boot|dev|etc|lib(32|64|x32)?|proc|run(?!\/media\/)|sbin|sys|usr|var\/(backups|cache|lib|log|mail|spool))(\/|$)/;
-/** Settings that name secrets, backups, or what root runs or builds. */
-const privateSettings = {
-  requirements: 'requirements',
-  image: 'image',
-  'tls-key': 'tlsKey',
-  'mesos-secret-file': 'mesosSecretFile',
-  'calico-bin': 'calicoBinDir',
-  'backup-repository': 'backupRepository',
-  'backup-password-file': 'backupPasswordFile',
-  'backup-credentials-file': 'backupCredentialsFile',
-} as const;
 
 const useSubfolder = 'Give a folder that holds only your work, such as ~/notebooks.';
 
@@ -155,15 +144,4 @@ function refuseRegentsFiles(place: Place, settings: Settings): void {
   const code = [installationRoot, cacheDirectory()].find((folder) => overlaps(place, placeOf(folder)));
   if (code !== undefined) refuse(place.path, `overlaps "${code}", whose programs Regent runs as root`, 'Keep the two apart.');
   refuseNamedFiles(place.path, settings);
-}
-
-/** @param config the option --config, whose file could name any of the others */
-export function refuseNamedFiles(folder: string, settings: Settings, config?: unknown): void {
-  const place = placeOf(folder);
-  const named = Object.entries(privateSettings).map(([flag, key]) => [flag, settings[key]] as const);
-  const file = typeof config === 'string' ? resolve(expandHome(config, process.env['HOME']) ?? config) : undefined;
-  for (const [flag, path] of [...named, ['config file', file] as const]) {
-    if (path?.startsWith('/') === true && [path, dirname(path)].some((each) => contains(place, placeOf(each))))
-      refuse(place.path, `contains the ${flag} "${path}", which notebooks could then read or change`, 'Move that out of the folder.');
-  }
 }
