@@ -50,6 +50,10 @@ const storageMountPoint = '/mnt/regent';
 export const notebookDirName = 'notebook-dir';
 export const notebookDirMountPoint = `${storageMountPoint}/${notebookDirName}`;
 
+/** Makes a container's absolute path into Jupyter's root relative. `os.getcwd()` gives one of the real paths, not /shared/notebooks. */
+export const fromJupyterRoot = (path: string): string =>
+  path.replace(/^\/((shared|mnt\/regent\/share)\/notebooks|mnt\/regent\/notebook-dir)(\/|$)/, './');
+
 /** Matches exactly one public key: type, base64 and comment on one line. A private key or a second key would need more lines. */
 const publicKeyLine = /^[a-z][a-z0-9@.-]* [A-Za-z0-9+/]+=*( [^\n\r]*)?$/;
 

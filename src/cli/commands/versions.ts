@@ -1,6 +1,7 @@
 import { posix } from 'node:path';
 import type { Options } from '../../config/options.ts';
 import { RegentError, UsageError } from '../../domain/errors.ts';
+import { fromJupyterRoot } from '../../domain/task-info.ts';
 import { formatSize, formatTime } from '../../targets/backup/format.ts';
 import { findCluster } from '../../targets/find-target.ts';
 import { loginTo, type Login } from '../../targets/ssh/login.ts';
@@ -44,7 +45,7 @@ async function findLeader(options: Options): Promise<Login> {
 }
 
 function notebookPath(given: string): string {
-  const path = posix.normalize(given.replace(/^\/((shared|mnt\/regent\/share)\/notebooks|mnt\/regent\/notebook-dir)(\/|$)/, './'));
+  const path = posix.normalize(fromJupyterRoot(given));
   if (given === '' || /^(\/|\.\.(\/|$))/.test(path)) throw new UsageError(`"${given}" is not a path in /shared/notebooks`, usage);
   return path.replace(/\/$/, '');
 }
@@ -95,8 +96,9 @@ async function restore(leader: Login, request: Request, output: Output): Promise
 
 async function purge(leader: Login, { path, id, options }: Request, output: Output): Promise<void> {
   const what = `${id === undefined ? 'the history' : `version ${id}`} of ${path === '.' ? 'all files' : `"${path}"`}`;
-  if (options.yes !== true && !(process.stdin.isTTY && (await confirm(`Permanently delete ${what}?`))))
-    throw new RegentError('REGENT_CANCELLED', 'nothing was purged', { next: `To permanently delete ${what}, add --yes.` });
+  const all = id === undefined ? `${what}, including the copies in .ipynb_checkpoints` : what;
+  if (options.yes !== true && !(process.stdin.isTTY && (await confirm(`Permanently delete ${all}?`))))
+    throw new RegentError('REGENT_CANCELLED', 'nothing was purged', { next: `To permanently delete ${all}, add --yes.` });
   await purgeVersions(leader, path, id);
   printResult(output, { path, id, purged: true }, `Purged ${what}.`);
 }

@@ -9,6 +9,7 @@ import { RegentError, UsageError } from '../../domain/errors.ts';
 import { definitionRules, idRule, isActive, jobDefaults, validated, type Job, type JobDefinition } from '../../domain/jobs/job.ts';
 import type { Ledger } from '../../domain/jobs/ledger.ts';
 import { checkSchedule, nextDueMs, patternOf, zoneNamed } from '../../domain/jobs/schedule.ts';
+import { fromJupyterRoot } from '../../domain/task-info.ts';
 import type { Node } from '../../ports/node-shell.ts';
 import type { Scheduler } from './scheduler.ts';
 
@@ -33,7 +34,7 @@ function described(job: Job): DescribedJob {
 }
 
 function definitionOf(input: Parameters<JobActions['add']>[0], clusterZone: string): JobDefinition {
-  const notebook = posix.normalize(input.notebook.replace(/^\/(shared|mnt\/regent\/share)\/notebooks\//, ''));
+  const notebook = posix.normalize(fromJupyterRoot(input.notebook));
   const name = posix
     .basename(notebook, '.ipynb')
     .replaceAll(/[^\p{L}\p{M}\p{N}_.-]+/gu, '-')

@@ -90,6 +90,30 @@ export function notebookDirTests(): void {
     assert.deepEqual(readdirSync(folder).toSorted(), ['.git', '.probe-mine', 'copy.txt', 'data', 'notes.txt', 'out']);
   });
 
+  slowTest('a job runs in the folder, given the path that a kernel shows, and its result belongs to the owner', async () => {
+    const cell = {
+      id: 'a',
+      cell_type: 'code',
+      metadata: {},
+      execution_count: null,
+      outputs: [],
+      source: 'print(open("notes.txt").read())',
+    };
+    const notebook = {
+      cells: [cell],
+      metadata: { kernelspec: { name: 'python3', display_name: 'Python' } },
+      nbformat: 4,
+      nbformat_minor: 5,
+    };
+    await inContainer(`echo '${JSON.stringify(notebook)}' > report.ipynb`);
+    await regent('jobs', 'add', `${await inContainer('pwd -P')}/report.ipynb`, '--schedule', '0 0 1 1 *');
+    await regent('jobs', 'run', 'report');
+    const finished = async () => JSON.parse(await regent('jobs', 'show', 'report', '--json')).job.runs[0].result;
+    const result = join(folder, await until('the run has a result', finished, 60_000, 500));
+    assert.deepEqual([JSON.parse(readFileSync(result, 'utf8')).cells[0].outputs[0].text].flat(), ['second\n']);
+    assert.deepEqual(ownerOf(result), [uid, gid]);
+  });
+
   slowTest('the folder outlasts a remount of the share, and its own mount is repaired', async () => {
     const { cluster } = readClusterFiles(name);
     await using jupyter = await openJupyter();
@@ -127,7 +151,8 @@ export function notebookDirTests(): void {
   slowTest('dropping and setting the folder loses no file, and says where they are', async () => {
     const files = await listing(folder);
     await regent('down');
-    assert.match((await tryRegent('up', '--unset', 'notebook-dir')).stderr, /now shows the share. Your files in ".*" stay there/);
+    const { stderr } = await tryRegent('up', '--unset', 'notebook-dir');
+    assert.match(stderr, /now shows the share. Your files in ".*" stay there.*any jobs keep their paths/s);
     assert.equal(await inContainer('test ! -e notes.txt; echo shared > on-share.txt; pwd -P'), '/mnt/regent/share/notebooks');
     await regent('down');
     assert.match((await tryRegent('up', '--notebook-dir', folder)).stderr, /kept in \/shared\/notebooks-on-share/);
@@ -139,6 +164,8 @@ export function notebookDirTests(): void {
     writeFileSync(join(parent, 'password'), 'password', { mode: 0o600 });
     const repository = ['--repository', join(parent, 'backups'), '--password-file', join(parent, 'password')];
     await inContainer('echo home > /shared/home/kept.txt');
+    const inside = await tryRegent('backup', ...repository.with(1, join(folder, 'backups')));
+    assert.deepEqual([/contains the repository/.test(inside.stderr), existsSync(join(folder, 'backups'))], [true, false]);
     await regent('backup', ...repository);
     await regent('down', '--purge');
     const files = await listing(folder);

@@ -1,4 +1,5 @@
 /** The notebook folder of a cluster that `up` starts or completes. */
+import { hint } from '../../../domain/hint.ts';
 import { clusterPids } from '../cgroups.ts';
 import { readDescription, readFormerDescription, type NotebookDir } from '../description.ts';
 import type { MergedSettings } from '../lifecycle/merge-settings.ts';
@@ -12,8 +13,11 @@ export async function notebookDirToStart(plan: MergedSettings, warn: (message: s
   const { name } = plan.settings;
   const running = clusterPids(name).length === 0 ? null : readDescription(name);
   if (running !== null) return running.notebookDir;
-  const [former, chosen] = [readFormerDescription(name)?.notebookDir, await checkNotebookDir(plan)];
+  const [description, chosen] = [readFormerDescription(name), await checkNotebookDir(plan)];
+  const former = description?.notebookDir;
   if (former !== undefined && former.path !== chosen?.path)
     warn(`Jupyter now shows ${chosen === undefined ? 'the share' : `"${chosen.path}"`}. Your files in "${former.path}" stay there`);
+  if (description !== null && former?.path !== chosen?.path)
+    warn(`any jobs keep their paths, and now run the notebooks of Jupyter's new root. See ${hint('jobs list', name)}`);
   return chosen;
 }
