@@ -10,6 +10,7 @@ import { firstOptions } from '../rig/lifecycle/options.ts';
 import { kernelTests } from '../rig/operations/kernels.ts';
 import { beforeEachStart, regent, removeCluster, topic, tryRegent } from '../rig/test-cluster.ts';
 import { engineLogs, startEngines, stopEngines } from './named-engines.ts';
+import { ownFolderOptions, ownFolderTests } from './own-folder.ts';
 
 describe('engines', () => {
   // Mesos alone cannot create the /dev/shm of a container of this size.
@@ -40,4 +41,5 @@ describe('engines', () => {
   topic('attacks over the network', options, networkAttacks);
   topic('kernels', options, kernelTests);
   topic('shared storage', options, fileTests);
+  topic('notebook folder', [...options, ...ownFolderOptions], ownFolderTests);
 });

@@ -6,7 +6,6 @@ import { join, resolve } from 'node:path';
 import { tryRead } from '../../src/util/files.ts';
 import { command } from '../../src/util/process.ts';
 import { until } from '../deadline.ts';
-import { shareCache } from '../rig/lifecycle/options.ts';
 import { main, name, scratch } from '../rig/test-cluster.ts';
 import { find, mesosCommands, type Infrastructure } from './mesos-commands.ts';
 
@@ -14,9 +13,11 @@ const { REGENT_TEST_MESOS: mesosFolder, REGENT_TEST_CALICO: calicoFolder } = pro
 const running: ChildProcess[] = [];
 
 /** Returns the options of `up`. An engine whose variable is not set stays embedded. */
-export async function startEngines(): Promise<readonly string[]> {
+export async function startEngines(upOptions: readonly string[]): Promise<readonly string[]> {
   const calico = calicoFolder === undefined ? [] : ['--calico-bin', linkCalico(calicoFolder)];
-  return [...calico, ...(mesosFolder === undefined ? [] : await startMesos(mesosFolder, calico))];
+  // `rig up` makes the mounts, so the `up` that follows cannot choose others.
+  const mounts = upOptions.flatMap((flag, k) => (['--share-cache', '--notebook-dir'].includes(flag) ? upOptions.slice(k, k + 2) : []));
+  return [...calico, ...(mesosFolder === undefined ? [] : await startMesos(mesosFolder, [...calico, ...mounts]))];
 }
 
 /** `down` does not stop the master. */
@@ -33,8 +34,7 @@ function linkCalico(folder: string): string {
 
 async function startMesos(folder: string, options: readonly string[]): Promise<readonly string[]> {
   await stopEngines();
-  // `rig up` mounts the share, so the `up` that follows cannot choose another cache.
-  const rigUp = [main, 'rig', 'up', '--name', name, '--json', '--quiet', '--share-cache', shareCache, ...options];
+  const rigUp = [main, 'rig', 'up', '--name', name, '--json', '--quiet', ...options];
   const infrastructure = JSON.parse(await command(process.execPath, rigUp, { timeoutMs: 900_000 })) as Infrastructure;
 
   const files = mkdtempSync(join(scratch, 'mesos-'));

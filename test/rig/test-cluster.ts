@@ -20,15 +20,16 @@ export const scratch = mkdtempSync(join(tmpdir(), 'regent-test-'));
 export const listen = `127.0.0.1:${await freePort()}`;
 /** The options of the last start; `null` before the first. */
 let currentOptions: readonly string[] | null = null;
-/** Runs before each start, and returns further options of `up`. */
-let prepareStart = (): Promise<readonly string[]> => Promise.resolve([]);
+/** Runs before each start with the options of `up`, and returns further ones. */
+let prepareStart: (options: readonly string[]) => Promise<readonly string[]> = () => Promise.resolve([]);
 
 export function beforeEachStart(prepare: typeof prepareStart): void {
   prepareStart = prepare;
 }
 
+/** @param command with its subcommand, if it has one: `jobs add` */
 export function tryRegent(command: string, ...args: readonly string[]): Promise<CommandResult> {
-  return tryCommand(process.execPath, [main, command, '--name', name, ...args], { timeoutMs: 900_000 });
+  return tryCommand(process.execPath, [main, ...command.split(' '), '--name', name, ...args], { timeoutMs: 900_000 });
 }
 
 /** Runs a command that must succeed, and returns its output. */
@@ -54,7 +55,7 @@ export async function healthy(killed: readonly string[] = []): Promise<ClusterSt
 /** Starts the stopped cluster with these options instead of its saved ones. */
 export async function startCluster(options: readonly string[]): Promise<void> {
   currentOptions = options;
-  await regent('up', '--reset', '--listen', listen, ...options, ...(await prepareStart()));
+  await regent('up', '--reset', '--listen', listen, ...options, ...(await prepareStart(options)));
 }
 
 /** Reuses the running cluster if it can. One that a failed test has left broken is replaced, so that later topics do not fail too. */

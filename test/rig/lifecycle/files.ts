@@ -171,7 +171,7 @@ export function fileTests(): void {
         assert.equal(await sh(container, `/opt/packages/python/bin/python -c 'import replaced; replaced.main()'`), 'replaced 1');
     });
 
-    const skip = shareCache === 'on' && 'the caching client runs on the host';
+    const skip = shareCache !== 'off' && 'the caching client runs on the host';
     test('a writer whose agent is cut off loses its lock, and cannot write when it returns', { skip }, async (t) => {
       const lock = ['import fcntl, os, time', 'f = os.open("locked", os.O_RDWR | os.O_CREAT)', 'fcntl.lockf(f, fcntl.LOCK_EX)'];
       const writer = python(

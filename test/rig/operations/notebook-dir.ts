@@ -23,6 +23,7 @@ import { command } from '../../../src/util/process.ts';
 import { until } from '../../deadline.ts';
 import { slowTest } from '../../extent.ts';
 import { JupyterClient } from '../../hosts/site/jupyter-client.ts';
+import { writeNotebook } from '../../job-notebooks.ts';
 import { healthy, listen, name, regent, tryRegent } from '../test-cluster.ts';
 
 const [uid, gid] = [41234, 41235];
@@ -91,24 +92,10 @@ export function notebookDirTests(): void {
   });
 
   slowTest('a job runs in the folder, given the path that a kernel shows, and its result belongs to the owner', async () => {
-    const cell = {
-      id: 'a',
-      cell_type: 'code',
-      metadata: {},
-      execution_count: null,
-      outputs: [],
-      source: 'print(open("notes.txt").read())',
-    };
-    const notebook = {
-      cells: [cell],
-      metadata: { kernelspec: { name: 'python3', display_name: 'Python' } },
-      nbformat: 4,
-      nbformat_minor: 5,
-    };
-    await inContainer(`echo '${JSON.stringify(notebook)}' > report.ipynb`);
-    await regent('jobs', 'add', `${await inContainer('pwd -P')}/report.ipynb`, '--schedule', '0 0 1 1 *');
-    await regent('jobs', 'run', 'report');
-    const finished = async () => JSON.parse(await regent('jobs', 'show', 'report', '--json')).job.runs[0].result;
+    await inContainer(writeNotebook('report.ipynb', 'print(open("notes.txt").read())'));
+    await regent('jobs add', `${await inContainer('pwd -P')}/report.ipynb`, '--schedule', '0 0 1 1 *');
+    await regent('jobs run', 'report');
+    const finished = async () => JSON.parse(await regent('jobs show', 'report', '--json')).job.runs[0].result;
     const result = join(folder, await until('the run has a result', finished, 60_000, 500));
     assert.deepEqual([JSON.parse(readFileSync(result, 'utf8')).cells[0].outputs[0].text].flat(), ['second\n']);
     assert.deepEqual(ownerOf(result), [uid, gid]);
