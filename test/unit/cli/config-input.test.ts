@@ -163,6 +163,15 @@ describe('a value', () => {
   });
 });
 
+test('a mistyped path does not lead to the advice to stop a running cluster', () => {
+  for (const flag of ['notebook-dir', 'calico-bin', 'backup-password-file']) {
+    const change = (path) => () =>
+      mergeSettings([{ place: String, values: { [flag]: path } }], {}, { saved: {}, running: { [flag]: '/a' } });
+    assert.throws(change('/regent-test/typo'), { next: '"/regent-test/typo" does not exist. Check the path.' });
+    assert.throws(change(import.meta.dirname), { next: /regent down/ });
+  }
+});
+
 describe('a value with two readings', () => {
   const cases: readonly (readonly [flag: string, text: string, value: unknown, warning: RegExp, ...clear: string[]])[] = [
     ['mem', '0512', 512, /"0512" is read as 512.*octal/, '512', '0800'],

@@ -1,4 +1,5 @@
 /** Decides the settings of `up` from what is saved, what is running and what the user gives. */
+import { existsSync } from 'node:fs';
 import { UsageError } from '../../../domain/errors.ts';
 import { hint } from '../../../domain/hint.ts';
 import {
@@ -88,11 +89,16 @@ function isInEffect({ flag, read, fallback }: SettingSpec, wanted: string | unde
   return normalized(wanted) === normalized(running) || (wanted === 'false' && normalized(running) === 'null');
 }
 
-function changeRefused(name: string, place: string, { flag, fallback }: SettingSpec, running?: string, wanted?: string): UsageError {
+function changeRefused(name: string, place: string, spec: SettingSpec, running?: string, wanted?: string): UsageError {
+  const { flag, fallback, placeholder } = spec;
   const current = running ?? fallback?.toString();
   const subject = place === `--${flag}` ? place : `${place} would change ${flag}`;
   const state = current === undefined ? 'without it' : `with ${current}, not ${wanted ?? 'the default'}`;
-  return new UsageError(`${subject}: the cluster ${name} runs ${state}`, {
+  const message = `${subject}: the cluster ${name} runs ${state}`;
+  // The advice to stop the cluster would cost its kernels for nothing.
+  if (wanted !== undefined && ['FILE', 'DIR'].includes(placeholder) && !existsSync(wanted))
+    return new UsageError(message, { next: `"${wanted}" does not exist. Check the path.` });
+  return new UsageError(message, {
     next: flag === 'nodes' ? `Run ${hint(`scale ${wanted ?? String(fallback)}`, name)} instead.` : howToChange(name, flag, wanted),
   });
 }

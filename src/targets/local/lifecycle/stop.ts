@@ -116,7 +116,7 @@ export async function stopOnRequest(name: string, { purge, force, confirmPurge }
   exitOnInterrupt(output.err, `Run ${hint(purge ? 'down --purge' : 'down', name)} to finish.`);
   const { removed, kept, snapshot } = await stopCluster(name, { purge, force }, output);
   const notes = [
-    ...(purge && removed ? [`Its ${folder === undefined ? 'files' : 'share'}, etcd keys and settings are deleted.`] : []),
+    ...(purge && removed ? [`Its ${folder === undefined ? 'files' : 'home folder, history'}, etcd keys and settings are deleted.`] : []),
     ...(folder === undefined ? [] : [`Your files in "${folder}" stay as they are.`]),
     ...(isBootServiceInstalled(name) ? [`It starts again at the next boot, unless you run ${hint('service uninstall', name)}.`] : []),
   ];

@@ -53,7 +53,11 @@ export async function chooseNotebookDir(settings: Settings, isNamed: boolean): P
   const hasMoved = isNamed && (attempt(() => readdirSync(path).length) ?? 0) > 0;
   refuseMissingMount(path, tryRead('/etc/fstab') ?? '', hasMoved ? undefined : former);
   if (status === null)
-    refuse(given, 'does not exist', `Create it as its user, or mount its disk. ${hint('up --unset notebook-dir', name)} does without it.`);
+    refuse(
+      given,
+      'does not exist',
+      `Check the path, create it as its user, or mount its disk. ${hint('up --unset notebook-dir', name)} does without it.`,
+    );
   if (!status.isDirectory() || mount === undefined) refuse(given, 'is not a readable folder', useSubfolder);
 
   const uid = Number(status.uid);

@@ -39,7 +39,7 @@ function refuseInside(folder: string, files: NamedFiles): void {
     // Any ancestor can be a link into the folder, also of a path that does not exist yet.
     if (typeof path === 'string' && path.startsWith('/') && withAncestors(path).some((each) => contains(place, placeOf(each))))
       throw new UsageError(`notebook-dir: "${place.path}" contains the ${flag} "${path}", which notebooks could then read or change`, {
-        next: 'Move that out of the folder.',
+        next: 'Keep that outside the folder.',
       });
 }
 
