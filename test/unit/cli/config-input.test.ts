@@ -163,12 +163,12 @@ describe('a value', () => {
   });
 });
 
-test('a mistyped path does not lead to the advice to stop a running cluster', () => {
+test('a mistyped path is pointed out before the advice to stop a running cluster', () => {
   for (const flag of ['notebook-dir', 'calico-bin', 'backup-password-file']) {
     const change = (path) => () =>
       mergeSettings([{ place: String, values: { [flag]: path } }], {}, { saved: {}, running: { [flag]: '/a' } });
-    assert.throws(change('/regent-test/typo'), { next: '"/regent-test/typo" does not exist. Check the path.' });
-    assert.throws(change(import.meta.dirname), { next: /regent down/ });
+    assert.throws(change('/regent-test/typo'), { next: /^"\/regent-test\/typo" does not exist/ });
+    assert.throws(change(import.meta.dirname), { next: /^Run .*regent down/ });
   }
 });
 

@@ -94,12 +94,11 @@ function changeRefused(name: string, place: string, spec: SettingSpec, running?:
   const current = running ?? fallback?.toString();
   const subject = place === `--${flag}` ? place : `${place} would change ${flag}`;
   const state = current === undefined ? 'without it' : `with ${current}, not ${wanted ?? 'the default'}`;
-  const message = `${subject}: the cluster ${name} runs ${state}`;
-  // The advice to stop the cluster would cost its kernels for nothing.
-  if (wanted !== undefined && ['FILE', 'DIR'].includes(placeholder) && !existsSync(wanted))
-    return new UsageError(message, { next: `"${wanted}" does not exist. Check the path.` });
-  return new UsageError(message, {
-    next: flag === 'nodes' ? `Run ${hint(`scale ${wanted ?? String(fallback)}`, name)} instead.` : howToChange(name, flag, wanted),
+  // Otherwise the user would stop the cluster, and only then learn of a typo.
+  const isMissing = wanted !== undefined && ['FILE', 'DIR'].includes(placeholder) && !existsSync(wanted);
+  const change = `${isMissing ? `"${wanted}" does not exist, so check the path first. ` : ''}${howToChange(name, flag, wanted)}`;
+  return new UsageError(`${subject}: the cluster ${name} runs ${state}`, {
+    next: flag === 'nodes' ? `Run ${hint(`scale ${wanted ?? String(fallback)}`, name)} instead.` : change,
   });
 }
 
