@@ -50,9 +50,9 @@ start_nspawn() {
     for file in cpuset.cpus cpuset.mems; do
       if [ -e "$parent/tasks" ] && [ -e "$parent/$file" ]; then cat "$parent/$file" >"$parent/$name/$file"; fi
     done
-    # A cluster's CPU weight counts only inside the host, so the host needs the same weight (see src/targets/local/cgroups.ts).
+    # A cluster's CPU weight counts only inside the host, so the host needs the same weight (see src/targets/local/cgroups.ts). With
+    # version 2 it would starve the test's clients, which share-cpu.sh cannot raise, and the kernel's WireGuard.
     if [ -e "$parent/$name/cpu.shares" ]; then echo 200000 >"$parent/$name/cpu.shares"; fi
-    if [ -e "$parent/$name/cpu.weight" ]; then echo 10000 >"$parent/$name/cpu.weight"; fi
     echo 0 >"$parent/$name/cgroup.procs"
   done
   # nspawn keeps state in /run. With a private one, none of it survives a power cut.
@@ -95,6 +95,8 @@ boot() {
 
 enter() {
   local group
+  # Until systemd has left the host's root cgroup, a process there would keep it from enabling version 2's controllers.
+  [ ! -e /sys/fs/cgroup/cgroup.controllers ] || grep -q '/init\.scope$' "/proc/$1/cgroup"
   while read -r group; do echo 0 >"$group/cgroup.procs"; done < <(cgroups_of "$1")
   # shellcheck disable=SC2016 # The host's shell expands the script.
   exec nsenter --target "$1" --all env -i PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin HOME=/root LANG=C.UTF-8 \

@@ -66,7 +66,7 @@ export const suites: ReadonlyMap<string, Suite> = new Map<string, Suite>([
   ['soak', { ...withClusters, folders: ['soak'], mode: 'alone', isOptional: true }],
   ['engines', { ...withClusters, folders: ['engines'], borrowed: ['test/hosts/deploy.test.ts'], mode: 'alone', isOptional: true }],
   // Each guest occupies one CPU.
-  ['vm', { folders: ['vm'], concurrency: availableParallelism(), timeoutMs: 8 * 3_600_000, mode: 'alone', isOptional: true }],
+  ['vm', { folders: ['vm'], concurrency: availableParallelism(), timeoutMs: 24 * 3_600_000, mode: 'alone', isOptional: true }],
 ]);
 
 /** A suite's test files, relative to the checkout. @param tier default: all files */

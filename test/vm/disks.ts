@@ -12,8 +12,11 @@ const script = join(import.meta.dirname, 'system.sh');
 const slow = { timeoutMs: 900_000 };
 
 export const diskNames = ['root', 'checkout', 'swap'] as const;
-/** Where the guest finds the Mesos installation that `createDisks` was given. */
+/** Where the guest finds the folder `mesos`, if `createDisks` was given one. */
 export const guestMesos = '/opt/regent/.cache/mesos';
+
+/** Folders of this machine, by their names in the guest's cache. */
+export type Folders = Readonly<Record<string, string>>;
 
 /** Resolves to the folder that system.sh has filled. */
 export async function buildSystem(release: DebianRelease): Promise<string> {
@@ -33,9 +36,9 @@ export async function buildSystem(release: DebianRelease): Promise<string> {
 }
 
 /** Creates NAME.qcow2 in the folder for each of `diskNames`. Only that format can hold a saved guest. */
-export async function createDisks(folder: string, system: string, mesos?: string): Promise<void> {
+export async function createDisks(folder: string, system: string, folders: Folders): Promise<void> {
   const images = { root: join(system, 'root.img'), checkout: join(folder, 'checkout.img'), swap: join(folder, 'swap.img') };
-  await packCheckout(join(folder, 'checkout'), images.checkout, mesos);
+  await packCheckout(join(folder, 'checkout'), images.checkout, folders);
   await command('truncate', ['--size=4G', images.swap]);
   await command('mkswap', ['--label=swap', images.swap]);
   for (const name of diskNames)
@@ -43,13 +46,13 @@ export async function createDisks(folder: string, system: string, mesos?: string
 }
 
 /** The guest is offline, so the copy includes the modules and the node image. */
-async function packCheckout(copy: string, image: string, mesos?: string): Promise<void> {
+async function packCheckout(copy: string, image: string, folders: Folders): Promise<void> {
   mkdirSync(join(copy, '.cache'), { recursive: true });
   const sources = readdirSync(thisCheckout).filter((entry) => !['.git', '.cache', 'node_modules'].includes(entry));
   await command('cp', ['--archive', ...sources.map((entry) => join(thisCheckout, entry)), copy], slow);
   await linkOrCopy(join(thisCheckout, 'node_modules'), join(copy, 'node_modules'));
   for (const entry of ['image', 'bin']) await linkOrCopy(join(cacheDirectory(), entry), join(copy, '.cache', entry));
-  if (mesos !== undefined) await linkOrCopy(mesos, join(copy, '.cache', 'mesos'));
+  for (const [name, source] of Object.entries(folders)) await linkOrCopy(source, join(copy, '.cache', name));
   await command(
     'mke2fs',
     ['-q', '-t', 'ext4', '-L', 'checkout', '-E', 'lazy_itable_init=0,lazy_journal_init=0', '-d', copy, image, '8G'],

@@ -16,16 +16,27 @@ const snapshot = 'stage';
 /** A test process that is killed takes its children with it. */
 const untilParentDies = ['--pdeathsig', 'KILL'];
 
+export interface GuestSize {
+  /** Default: 4. */
+  readonly memoryGib?: number;
+  /** How many times more CPU time than a local cluster the guest needs. It multiplies `slowdown`. Default: 1. */
+  readonly load?: number;
+}
+
 export class Guest {
   readonly #folder: string;
   readonly #system: string;
+  readonly #memoryGib: number;
+  readonly #slowdown: number;
   #qemu: ChildProcessByStdio<Writable, Readable, null> | null = null;
   #replies: AsyncIterator<string> | null = null;
 
   /** @param folder holds the disks; `system` holds the kernel and the SSH key */
-  constructor(folder: string, system: string) {
+  constructor(folder: string, system: string, { memoryGib = 4, load = 1 }: GuestSize) {
     this.#folder = folder;
     this.#system = system;
+    this.#memoryGib = memoryGib;
+    this.#slowdown = usesKvm ? 1 : slowdown * load;
   }
 
   /** QEMU's process id, which identifies the network namespace in which the guest's ports appear. */
@@ -60,7 +71,10 @@ export class Guest {
 
   /** Runs a Bash script as root, in a login session of its own. The timeout is in the guest's time. */
   run(script: string, timeoutMs = 300_000): Promise<CommandResult> {
-    return tryCommand('setpriv', [...this.#ssh(), 'bash -euo pipefail -c "$(cat)"'], { input: script, timeoutMs: timeoutMs * slowdown });
+    return tryCommand('setpriv', [...this.#ssh(), 'bash -euo pipefail -c "$(cat)"'], {
+      input: script,
+      timeoutMs: timeoutMs * this.#slowdown,
+    });
   }
 
   /** Like `run`, but resolves to the output, and rejects if any command fails. */
@@ -87,19 +101,18 @@ export class Guest {
     this.#replies = createInterface(this.#qemu.stdout)[Symbol.asyncIterator]();
     await this.#ask('qmp_capabilities', {});
     const answers = async (): Promise<boolean> => (await this.run('true', 30_000)).exitCode === 0;
-    await until(`SSH answers; see ${join(this.#folder, 'console.log')}`, answers, 120_000 * slowdown, 1_000);
+    await until(`SSH answers; see ${join(this.#folder, 'console.log')}`, answers, 120_000 * this.#slowdown, 1_000);
   }
 
   #machine(): readonly string[] {
     // The guest reads the host's time stamp counter. Overstating its rate slows the guest's clock.
     const mhz = Number(/^cpu MHz\s*: (\S+)/m.exec(readFileSync('/proc/cpuinfo', 'utf8'))?.[1]);
-    const clock = usesKvm ? '' : `tsc=reliable tsc_early_khz=${Math.round(mhz * 1000 * slowdown)} mitigations=off`;
+    const clock = usesKvm ? '' : `tsc=reliable tsc_early_khz=${Math.round(mhz * 1000 * this.#slowdown)} mitigations=off`;
     // QEMU 7.2 can leave garbage in EFLAGS after CMPXCHG16B, which crashes the guest's kernel. Memory is locked to avoid stalls.
     const cpu = usesKvm ? '-accel kvm -cpu host -smp 2' : '-accel tcg,tb-size=1024 -cpu Nehalem,-cx16 -smp 1 -overcommit mem-lock=on';
     return [
-      `${cpu} -machine q35 -m 4G -nodefaults -no-reboot -display none -serial file:console.log -qmp stdio -device virtio-rng-pci`.split(
-        ' ',
-      ),
+      `${cpu} -m ${this.#memoryGib}G`.split(' '),
+      '-machine q35 -nodefaults -no-reboot -display none -serial file:console.log -qmp stdio -device virtio-rng-pci'.split(' '),
       diskNames.flatMap((name) => ['-drive', `file=${name}.qcow2,if=virtio,cache=unsafe`]),
       ['-nic', 'user,model=virtio-net-pci,restrict=on,hostfwd=tcp:127.0.0.1:22-:22'],
       ['-kernel', join(this.#system, 'vmlinuz'), '-initrd', join(this.#system, 'initrd.img')],

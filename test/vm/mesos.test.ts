@@ -76,4 +76,4 @@ print(shutil.disk_usage('/dev/shm').total >> 20, open('/sys/fs/cgroup/pids.max')
   },
 };
 
-await runStages(12, stages, folder);
+await runStages(12, stages, { variant: 'mesos', folders: { mesos: folder } });

@@ -10,8 +10,8 @@ import { commandVersion } from '../../src/provision/versions/manifest.ts';
 import { cacheDirectory, nodeImage } from '../../src/provision/image/image.ts';
 import type { DebianRelease } from '../hosts/base.ts';
 import { thisCheckout } from '../hosts/test-host.ts';
-import { buildSystem, createDisks } from './disks.ts';
-import { Guest } from './guest.ts';
+import { buildSystem, createDisks, type Folders } from './disks.ts';
+import { Guest, type GuestSize } from './guest.ts';
 
 export type Stages = Readonly<Record<string, (guest: Guest) => Promise<void>>>;
 
@@ -21,15 +21,21 @@ interface Progress {
   readonly passed: readonly string[];
 }
 
-/** @param mesos the folder of a Mesos installation to copy into the guest */
-export async function runStages(release: DebianRelease, stages: Stages, mesos?: string): Promise<void> {
+interface Options extends GuestSize {
+  /** Tells apart the guests of one release. */
+  readonly variant?: string;
+  readonly folders?: Folders;
+}
+
+export async function runStages(release: DebianRelease, stages: Stages, { variant, folders = {}, ...size }: Options = {}): Promise<void> {
   const system = await buildSystem(release);
-  const folder = join(cacheDirectory(), 'vm', `debian-${release}${mesos === undefined ? '' : '-mesos'}`);
+  const folder = join(cacheDirectory(), 'vm', `debian-${release}${variant === undefined ? '' : `-${variant}`}`);
   const progressFile = join(folder, 'progress.json');
-  const inputs = [system, commandVersion(), nodeImage().tag, readFileSync(join(thisCheckout, 'regent'), 'utf8'), mesos].join('\n');
+  const launcher = readFileSync(join(thisCheckout, 'regent'), 'utf8');
+  const inputs = JSON.stringify([system, commandVersion(), nodeImage().tag, launcher, folders, size]);
   const saved = existsSync(progressFile) ? (JSON.parse(readFileSync(progressFile, 'utf8')) as Progress) : null;
   const passed = saved?.inputs === inputs ? [...saved.passed] : [];
-  const guest = new Guest(folder, system);
+  const guest = new Guest(folder, system, size);
   let hasFailed = false;
 
   after(async () => {
@@ -40,12 +46,12 @@ export async function runStages(release: DebianRelease, stages: Stages, mesos?: 
   else {
     rmSync(folder, { recursive: true, force: true });
     mkdirSync(folder, { recursive: true });
-    await createDisks(folder, system, mesos);
+    await createDisks(folder, system, folders);
     await guest.boot();
   }
 
   for (const [name, stage] of Object.entries(stages))
-    test(`Debian ${release}${mesos === undefined ? '' : ' with Mesos'}: ${name}`, async (t) => {
+    test(`Debian ${release}${variant === undefined ? '' : ` (${variant})`}: ${name}`, async (t) => {
       if (passed.includes(name)) return t.skip('passed in an earlier run of this code');
       if (hasFailed) return t.skip('an earlier stage failed');
       hasFailed = true;

@@ -4,7 +4,7 @@
 set -euo pipefail
 folder=$1 suite=$2 root=$1/root
 
-packages='apparmor curl dbus e2fsprogs ifupdown libpam-systemd linux-image-amd64 openssh-server systemd-sysv udev
+packages='apparmor curl dbus e2fsprogs ifupdown libpam-systemd linux-image-amd64 openssh-server systemd-container systemd-sysv udev
   conntrack containerd docker.io glusterfs-cli glusterfs-client glusterfs-server iproute2 ipset iptables kmod libatomic1 mmdebstrap
   mount nftables openssh-client procps python3 runc runit util-linux'
 [ "$suite" = bookworm ] || packages+=' docker-cli'
@@ -30,5 +30,5 @@ LABEL=swap none swap sw 0 0
 FSTAB
 
 cp -L "$root/vmlinuz" "$root/initrd.img" "$folder"
-mke2fs -q -t ext4 -L root -E lazy_itable_init=0,lazy_journal_init=0 -d "$root" "$folder/root.img" 16G
+mke2fs -q -t ext4 -L root -E lazy_itable_init=0,lazy_journal_init=0 -d "$root" "$folder/root.img" 32G
 rm -rf --one-file-system "$root"
