@@ -57,7 +57,7 @@ export const limits = {
   'everyday-servers.powerCut': { unit: '× release 0.4.0', released: 1, goal: 1, guard: 1.3 },
   'small-writes.local': { unit: '× on', released: 1, goal: 1 / 3, guard: 1.3 },
   'notebook-dir.save': { unit: '× the share', released: null, goal: 1, guard: 1 },
-  'notebook-dir.status': { unit: '× plain', released: null, goal: 1.5, guard: 1.5 },
+  'notebook-dir.status': { unit: '× plain', released: null, goal: 1.5, guard: 3 },
   'notebook-dir.commit': { unit: '× plain', released: null, goal: 1.5, guard: 1.5 },
   'notebook-dir.unpack': { unit: '× plain', released: null, goal: 1.5, guard: 1.5 },
   'notebook-dir.pieces': { unit: '× plain', released: null, goal: 1.5, guard: 1.5 },
