@@ -27,7 +27,7 @@ export function givenRepository(options: Options, environment: NodeJS.ProcessEnv
     if ((passwordFile ?? credentialsFile) !== undefined) throw new UsageError('--password-file and --credentials-file need --repository');
     return undefined;
   }
-  const file = credentialFilesOf(options, environment)['password-file'];
+  const { 'password-file': file, 'credentials-file': variablesFile } = credentialFilesOf(options, environment);
   const password = file === undefined ? environment['RESTIC_PASSWORD'] : readSettingFile(file, '--password-file');
   if (password === undefined)
     throw new UsageError('--repository needs a password', { next: 'Pass --password-file FILE, or set RESTIC_PASSWORD.' });
@@ -37,8 +37,8 @@ export function givenRepository(options: Options, environment: NodeJS.ProcessEnv
     location: repository !== '' && pathOrUrl().isPath?.(repository) === true ? absolutePath(repository) : repository,
     password: password.trim(),
     variables:
-      credentialsFile === undefined
+      variablesFile === undefined
         ? Object.fromEntries(inherited.map((name) => [name, environment[name] ?? '']))
-        : parseVariables(readSettingFile(absolutePath(credentialsFile), '--credentials-file')),
+        : parseVariables(readSettingFile(variablesFile, '--credentials-file')),
   });
 }
