@@ -34,7 +34,7 @@ groups:
         expr: round(sum by (cluster) (increase(regent_failovers_total[30m]))) >= 3
         labels: { severity: warning }
         annotations:
-          summary: 'Jupyter of {{ $labels.cluster }} keeps moving, which restarts kernels. Check the CPU load and the network.'
+          summary: 'Jupyter of {{ $labels.cluster }} keeps moving, which can restart kernels. Check the CPU load and the network.'
 
       - alert: RegentStorageHealPending
         expr: max by (cluster) (regent_storage_heal_pending_entries) > 0

@@ -24,6 +24,8 @@ const isSetting = (option: Option): boolean =>
       option.long === `--no-${flag}` || (option.name() === flag && option.description.startsWith(help) && option.envVar === undefined),
   );
 const linksToSettings = (command: Command): boolean => command.options.filter(isSetting).length > maxListedSettings;
+/** `restore` has no settings of its own: it takes those of `up`. */
+const settingsOwner = (command: Command): string => (command.name() === 'restore' ? code('up') : 'this command');
 const ownOptions = (command: Command): readonly Option[] =>
   command.options.filter((option) => !option.hidden && !(isSetting(option) && linksToSettings(command)));
 
@@ -67,7 +69,7 @@ export function renderCommands(program: Command): string {
     [
       ...command.registeredArguments.map((argument) => [code(argument.name()), help.argumentDescription(argument)]),
       ...uses.filter((use) => use.command === command && !common.has(row(...use.cells))).map(({ cells }) => cells),
-      ...(linksToSettings(command) ? [['The [settings](settings.md) that list this command']] : []),
+      ...(linksToSettings(command) ? [[`The [settings](settings.md) that list ${settingsOwner(command)}`]] : []),
     ].map((cells) => item(depth, cells.join(': ')));
   const sections = [...groups].map(([name, members]) => {
     const [only] = members;

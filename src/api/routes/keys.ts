@@ -13,6 +13,6 @@ export const rotateTokens = route({
   id: 'rotateTokens',
   method: 'POST',
   path: '/v1/rotate-tokens',
-  summary: 'Replace the tokens of Jupyter and the inspector, and revoke all logins; completes even if the client disconnects',
+  summary: 'Replace the tokens of Jupyter and the inspector, and log everyone out; completes even if the client disconnects',
   response: s.object({ token: s.string("Jupyter's new token"), jupyterUrl: s.string(), inspectorUrl: s.nullable(s.string()) }),
 });

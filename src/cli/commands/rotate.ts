@@ -38,6 +38,6 @@ async function replaceKeys({ name, api }: Cluster, output: Output): Promise<void
 async function replaceTokens({ name, api }: Cluster, output: Output): Promise<void> {
   const result = await api.call(rotateTokens, undefined, { timeoutMs: tokenTimeoutMs });
   if (output.json) return output.out(`${JSON.stringify({ name, ...result })}\n`);
-  output.out(`Revoked the old tokens and all logins. Kernels and terminals keep running.\n\nJupyter    ${result.jupyterUrl}\n`);
+  output.out(`Revoked the old tokens and logged everyone out. Kernels and terminals keep running.\n\nJupyter    ${result.jupyterUrl}\n`);
   if (result.inspectorUrl !== null) output.out(`Inspector  ${result.inspectorUrl}\n`);
 }

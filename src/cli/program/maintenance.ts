@@ -66,7 +66,7 @@ export function addMaintenanceCommands(program: Command, act: Act): void {
 
   common(withCluster(program.command('rotate')))
     .description('rotate all SSH keys, or the tokens, without downtime')
-    .option('--token', 'replace the tokens of Jupyter and the inspector instead, and revoke all logins')
+    .option('--token', 'replace the tokens of Jupyter and the inspector instead, and log everyone out')
     .addHelpText('after', '\nExample:\n  ./regent rotate && ./regent verify')
     .action(act(async () => (await import('../commands/rotate.ts')).rotate));
 

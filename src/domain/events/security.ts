@@ -8,7 +8,7 @@ export const securityEvents = {
   'rotation.prepared': defineEvent('info', containers, (f) => `${f.containers} containers trust the old and the new keys`),
   'rotation.switched': defineEvent('info', containers, (f) => `${f.containers} containers have certificates from the new authorities`),
   'rotation.finished': defineEvent('info', containers, (f) => `${f.containers} containers no longer trust the old keys`),
-  'token.rotated': defineEvent('info', {}, () => 'the tokens were rotated and all logins revoked'),
+  'token.rotated': defineEvent('info', {}, () => 'the tokens were rotated and everyone was logged out'),
   'tls.reloaded': defineEvent('info', { expires: 'string' }, (f) => `loaded a new TLS certificate, valid until ${f.expires}`),
   'tls.rejected': defineFailure('warning', 'the new TLS certificate is unusable, so the previous one stays in use'),
   'tls.renewal_failed': defineFailure('warning', 'cannot renew the TLS certificate, retrying'),
