@@ -25,7 +25,7 @@ export interface Listener {
   readonly openTo?: string;
 }
 
-/** How the conditions reach a cluster, in any mode. The optional members need access to the hosts. */
+/** How the conditions reach a cluster, in any mode. `parts` and `allocations` need access to the hosts. */
 export interface ClusterView {
   readonly name: string;
   readonly size: number;
@@ -36,6 +36,8 @@ export interface ClusterView {
   readonly token: string;
   readonly engine: Pick<ContainerEngine, 'list' | 'exec'>;
   readonly etcd: EtcdCluster;
+  /** Replaces the default of `quickProbe`. */
+  readonly quickProbeTimeoutMs?: number;
   readonly parts?: { states(kind: 'brick'): Promise<readonly PartState[]> };
   tasks(): Promise<readonly OperatorTask[]>;
   endpoints(): Promise<readonly CalicoEndpoint[]>;
@@ -49,6 +51,11 @@ export interface ClusterView {
 
 /** The timeout of `asRoot`. It must cover an SSH login from one container to another. */
 export const rootCommandTimeoutMs = 16_000;
+
+/** The timeout of a probe that an idle host answers at once. The default is short, because `chaos` polls frozen containers. */
+export const quickProbe = ({ quickProbeTimeoutMs = 4_000 }: ClusterView): { readonly timeoutMs: number } => ({
+  timeoutMs: quickProbeTimeoutMs,
+});
 
 /** A snapshot of the containers and tasks, shared by the conditions of one check. */
 export interface Snapshot {
@@ -65,16 +72,16 @@ export async function takeSnapshot(cluster: ClusterView): Promise<Snapshot> {
   const observed = await Promise.all(
     running.map(async ({ id, names, state }): Promise<ObservedContainer> => {
       const task = tasks.find(({ containerId }) => containerId !== null && (containerId === id || names.includes(`mesos-${containerId}`)));
-      const address = state === 'paused' ? null : await addressInside(cluster.engine, id);
+      const address = state === 'paused' ? null : await addressInside(cluster, id);
       return { id, taskId: task?.taskId ?? null, address };
     }),
   );
   return { running: observed, containers: observed.filter(({ taskId }) => taskId !== null), tasks };
 }
 
-async function addressInside(engine: ClusterView['engine'], id: string): Promise<string | null> {
-  const shown = await engine
-    .exec(id, ['sh', '-c', 'ip -4 -o addr show dev eth0 2>/dev/null || hostname -I'], { timeoutMs: 4_000 })
+async function addressInside(cluster: ClusterView, id: string): Promise<string | null> {
+  const shown = await cluster.engine
+    .exec(id, ['sh', '-c', 'ip -4 -o addr show dev eth0 2>/dev/null || hostname -I'], quickProbe(cluster))
     .catch(() => null);
   return shown === null ? null : (/(\d{1,3}(?:\.\d{1,3}){3})/.exec(shown.stdout)?.[1] ?? null);
 }

@@ -12,7 +12,7 @@ import { withRetries } from './retries.ts';
 import { Probes } from './probes.ts';
 import { probeStorage } from './storage-probe.ts';
 import { conditionTitles, type ConditionId } from './titles.ts';
-import { shortId, etcdEndpoints, takeSnapshot, execIn, exitReason, type Snapshot, type ClusterView } from './cluster-view.ts';
+import { shortId, etcdEndpoints, quickProbe, takeSnapshot, execIn, exitReason, type Snapshot, type ClusterView } from './cluster-view.ts';
 import { withTimeout } from '../util/wait.ts';
 
 export interface ConditionResult {
@@ -153,7 +153,7 @@ const names: Condition = async (cluster, snapshot, probes) => {
   const leader = await leaderOf(cluster, snapshot);
   const hostnames = Array.from({ length: cluster.size }, (_, k) => nameAt(cluster.name, k));
   const tables = await Promise.all(
-    snapshot.containers.map(async ({ id }) => ({ id, ...(await execIn(cluster, id, 'cat /etc/hosts', { timeoutMs: 4_000 })) })),
+    snapshot.containers.map(async ({ id }) => ({ id, ...(await execIn(cluster, id, 'cat /etc/hosts', quickProbe(cluster))) })),
   );
   const addresses = sorted(snapshot.containers.map(({ address }) => address ?? ''));
   const first = tables.find(({ exitCode }) => exitCode === 0);
@@ -225,7 +225,7 @@ const jupyter: Condition = async (cluster, snapshot, probes) => {
   const leader = await leaderOf(cluster, snapshot);
   await Promise.all(
     snapshot.running.map(async ({ id, address }) => {
-      const { exitCode, stdout, stderr } = await execIn(cluster, id, jupyterListeners, { timeoutMs: 4_000 });
+      const { exitCode, stdout, stderr } = await execIn(cluster, id, jupyterListeners, quickProbe(cluster));
       if (!probes.check(exitCode === 0, `cannot check whether ${shortId(id)} serves Jupyter: ${stderr.trim() || `status ${exitCode}`}`))
         return;
       const serves = stdout.trim() !== '';
@@ -239,7 +239,9 @@ const jupyter: Condition = async (cluster, snapshot, probes) => {
 };
 
 const outside: Condition = async (cluster, _snapshot, probes) => {
-  const response = await cluster.outside.ask('/.regent/health', { signal: AbortSignal.timeout(4_000) }).catch(messageOf);
+  const response = await cluster.outside
+    .ask('/.regent/health', { signal: AbortSignal.timeout(quickProbe(cluster).timeoutMs) })
+    .catch(messageOf);
   const outcome = typeof response === 'string' ? response : response.status;
   const isOk = typeof response !== 'string' && response.ok;
   probes.check(isOk, `no answer at ${cluster.outside.url}: ${outcome}`);

@@ -6,7 +6,7 @@ import type { ClusterView } from './cluster-view.ts';
 const retryIntervalMs = 100;
 
 /**
- * Wraps the view so that etcd requests are retried until a deadline, and a root login is tried twice.
+ * Wraps the view so that etcd requests are retried until a deadline, a root login is tried twice, and quick probes wait longer.
  *
  * @param retryForMs how long to retry each etcd request; a full check saturates a small host's CPUs
  */
@@ -14,7 +14,8 @@ export function withRetries(cluster: ClusterView, retryForMs = 8_000): ClusterVi
   const { etcd } = cluster;
   return {
     ...cluster,
-    // All probes run concurrently, and that load alone can make a login time out.
+    // All probes run concurrently, and that load alone can make one time out.
+    quickProbeTimeoutMs: 12_000,
     asRoot: (address, command) => cluster.asRoot(address, command).catch(() => cluster.asRoot(address, command)),
     etcd: {
       ...etcd,

@@ -3,7 +3,7 @@ import { etcdWaits, parseEtcdWaits } from '../adapters/ssh/etcd-waits.ts';
 import type { Verification } from '../api/routes/diagnostics.ts';
 import { starvationMessage } from '../domain/starvation.ts';
 import { limits } from '../machines/limits.ts';
-import { execIn, takeSnapshot, type ClusterView, type ObservedContainer } from './cluster-view.ts';
+import { execIn, quickProbe, takeSnapshot, type ClusterView, type ObservedContainer } from './cluster-view.ts';
 import { checkConditions, type ConditionResult } from './conditions.ts';
 import type { Probes } from './probes.ts';
 import { withRetries } from './retries.ts';
@@ -18,10 +18,11 @@ interface Scope extends Partial<Pick<Verification, 'notChecked' | 'warnings'>> {
   readonly isOverSsh: boolean;
 }
 
-export async function runVerification(cluster: ClusterView, scope: Scope): Promise<Verification> {
+export async function runVerification(view: ClusterView, scope: Scope): Promise<Verification> {
+  const cluster = withRetries(view);
   const { notChecked = [], warnings = [], skipped = [], extraProbes = {}, isOverSsh } = scope;
   const ids = Object.keys(conditionTitles).filter((id) => !skipped.includes(id));
-  const checking = checkConditions(withRetries(cluster), ids);
+  const checking = checkConditions(cluster, ids);
   // sshd allows only ten sessions per connection.
   if (isOverSsh) await checking;
   const [results, { starved, stale }] = await Promise.all([checking, containerWarnings(cluster)]);
@@ -46,7 +47,7 @@ async function containerWarnings(cluster: ClusterView): Promise<Record<'starved'
 
 /** CPU starvation of etcd is a warning and not a condition: a starved cluster may pass them all, but it explains failures. */
 async function starvation(cluster: ClusterView, { id, taskId }: ObservedContainer): Promise<readonly string[]> {
-  const waitMsPerS = parseEtcdWaits((await execIn(cluster, id, etcdWaits, { timeoutMs: 4_000 })).stdout);
+  const waitMsPerS = parseEtcdWaits((await execIn(cluster, id, etcdWaits, quickProbe(cluster))).stdout);
   return waitMsPerS !== null && waitMsPerS > limits.starvedMsPerS ? [starvationMessage(taskId ?? id, waitMsPerS)] : [];
 }
 

@@ -6,7 +6,7 @@ import type { ContainerEngine } from '../../ports/container-engine.ts';
 import type { EtcdRegisters } from '../../ports/etcd-registers.ts';
 import type { ClusterView } from '../cluster-view.ts';
 
-export interface ChaosCluster extends Required<ClusterView> {
+export interface ChaosCluster extends Required<Omit<ClusterView, 'quickProbeTimeoutMs'>> {
   readonly engine: ContainerEngine;
   /** Key-value access to the cluster etcd. */
   readonly registers: EtcdRegisters;

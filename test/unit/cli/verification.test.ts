@@ -1,5 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { setTimeout as delay } from 'node:timers/promises';
+import type { ClusterView } from '../../../src/verify/cluster-view.ts';
 import { Probes } from '../../../src/verify/probes.ts';
 import { conditionTitles } from '../../../src/verify/titles.ts';
 import { runVerification } from '../../../src/verify/verification.ts';
@@ -47,4 +49,25 @@ test('over SSH, the probes for warnings start only after the conditions', async 
   };
   await runVerification({ ...world, engine: { ...world.engine, exec } }, { ...onlyC1, isOverSsh: true });
   assert.equal(peak, world.size);
+});
+
+test('probes that the load of verify itself delays by more than 4 s still pass', async (context) => {
+  const { world } = new FakeCluster();
+  const lateMs = 4_500;
+  const busy: ClusterView = {
+    ...world,
+    engine: {
+      ...world.engine,
+      exec: (id, argv, options) =>
+        (options?.timeoutMs ?? Infinity) < lateMs ? Promise.reject(new Error('timed out')) : world.engine.exec(id, argv, options),
+    },
+  };
+  context.mock.method(world.outside, 'ask', async (path: string, { signal }: { signal?: AbortSignal } = {}) => {
+    if (path === '/.regent/health') await delay(lateMs, undefined, { signal });
+    return Response.json({ state: 'open' });
+  });
+  const { conditions } = await runVerification(busy, { isOverSsh: false, skipped: ['C2', 'C3', 'C5', 'C6', 'C9'] });
+  const timeouts = conditions.flatMap(({ failed }) => failed).filter((message) => /timed out|no answer/.test(message));
+  assert.deepEqual(timeouts, []);
+  assert.equal(conditions.find(({ id }) => id === 'C8')?.ok, true);
 });
