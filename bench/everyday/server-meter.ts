@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { volume } from '../../src/provision/bricks.ts';
 import { glusterLayout } from '../../src/targets/servers/parts/gluster/layout.ts';
 import { hostPaths } from '../../src/targets/servers/paths.ts';
+import { command } from '../../src/util/process.ts';
 import type { DeployedCluster } from '../../test/hosts/site/deployed-cluster.ts';
 
 export interface Counters {
@@ -16,6 +17,9 @@ export interface Counters {
 }
 
 const sum = (values: readonly (string | number | undefined)[]): number => values.reduce<number>((total, each) => total + Number(each), 0);
+
+/** User and system time, from files of the form /proc/PID/stat. */
+const ticksIn = (files: readonly string[]): number => sum(files.flatMap((file) => readFileSync(file, 'utf8').split(' ').slice(13, 15)));
 
 /** The result reads the counters, which only grow while no fault strikes. */
 export async function meterOf(cluster: DeployedCluster): Promise<() => Promise<Counters>> {
@@ -32,14 +36,17 @@ export async function meterOf(cluster: DeployedCluster): Promise<() => Promise<C
         (await host.sh('pidof wireguard-go wireguard || true')).match(/\d+/g)?.map((pid) => host.path(`/proc/${pid}/stat`)) ?? [],
     ),
   );
+  // Loops at idle priority, which keep the CPUs awake, are not part of a job.
+  const processes = await command('ps', ['-e', '-o', 'pid=,cls=']);
+  const loops = [...processes.matchAll(/(\d+) +IDL/g)].map(([, pid]) => `/proc/${pid}/stat`);
   return async () => {
     const states = await Promise.all(clients.map((file) => readFile(file, 'utf8')));
     // The fields are user, nice, system, idle, iowait, irq and softirq.
     const machine = readFileSync('/proc/stat', 'utf8').split(/\s+/).slice(1, 8);
     return {
       requests: sum(states.map((state) => /^msgs_sent = (\d+)/m.exec(state)?.[1])),
-      wireguardTicks: sum(tunnels.flat().flatMap((file) => readFileSync(file, 'utf8').split(' ').slice(13, 15))),
-      busyTicks: sum(machine.toSpliced(3, 2)),
+      wireguardTicks: ticksIn(tunnels.flat()),
+      busyTicks: sum(machine.toSpliced(3, 2)) - ticksIn(loops),
     };
   };
 }
