@@ -88,6 +88,6 @@ test("the README's figures match the performance page", () => {
     seconds('failover', /new kernel/),
     seconds('servers', /power cuts/),
     seconds('everyday', /commit/, 3),
-    seconds('everyday-servers', /commit/),
+    seconds('everyday-servers', /commit/, 2),
   ]);
 });
