@@ -8,7 +8,7 @@ run=$1 volume=$2 enter=$3
 # A timed read from an empty pipe sleeps without starting a process.
 exec {empty}<> <(:)
 
-glusterd=0 rounds=0 cleaned_pid=
+glusterd=0 rounds=0 prepared_pid=0 unblocking_pid=0 brick='' brick_log=
 # By folder under RUN_FOLDER/gluster: `vols` is the brick, and `shd` the self-heal daemon.
 declare -A recorded_pid missed
 
@@ -36,14 +36,31 @@ record() {
     mv "$state/regent-$kind.new" "$state/regent-$kind" && recorded_pid[$kind]=$pid
 }
 
-# Once for each brick process, and in the background, because it reads every directory.
-clean_brick() {
-  local pid=$1 pid_file=$2 brick
-  [ "$cleaned_pid" != "$pid" ] || return
-  cleaned_pid=$pid
-  brick=$(sed -zn '/^--brick-name$/{n;p}' "/proc/$pid/cmdline" | tr -d '\0')
-  [ -n "$brick" ] || return
-  setpriv --pdeathsig TERM nice python3 -IBS "${0%/*}/clean_brick.py" "$brick" "$pid_file" &
+option_of() { sed -zn "/^$2\$/{n;p}" "/proc/$1/cmdline" | tr -d '\0'; }
+
+run_helper() { setpriv --pdeathsig TERM nice python3 -IBS "${0%/*}/$1" "${@:2}" & }
+
+# Once for each brick process.
+prepare_brick() {
+  local pid=$1 pid_file=$2
+  [ "$prepared_pid" != "$pid" ] || return
+  brick=$(option_of "$pid" --brick-name) brick_log=$(option_of "$pid" -l)
+  # A new brick creates these folders while it starts.
+  [ -d "$brick/.glusterfs/ff" ] || return
+  prepared_pid=$pid
+  # They hold each entry's handle. `mkdir` fails on this brick if another host looks the folder up while its handle is written, and a
+  # server's synchronous writes make that last milliseconds. The synchronous change that follows each handle commits it anyway.
+  chattr -S "$brick"/.glusterfs/?? 2>/dev/null
+  run_helper clean_brick.py "$brick" "$pid_file"
+}
+
+# About every 15 s, if this brick has something to heal or has logged something.
+unblock_heal() {
+  local log=/proc/$glusterd/root$brick_log stamp=$run/gluster/regent-heal-checked
+  ((rounds % 10 == 0)) && is_running "$prepared_pid" glusterfs && [ ! -e "/proc/$unblocking_pid/exe" ] || return
+  [ "$log" -nt "$stamp" ] || compgen -G "$brick/.glusterfs/indices/xattrop/[!x]*" >/dev/null || return
+  run_helper unblock_heal.py "$state" "$volume" "$brick" "$log" "$stamp" "$enter"
+  unblocking_pid=$!
 }
 
 # The process must stop with glusterd's systemd unit, and must survive a restart of this script's unit.
@@ -97,7 +114,7 @@ check() {
     is_running "$pid" glusterfs || continue
     missed[$kind]=
     record "$kind" "$pid"
-    [ "$kind" != vols ] || clean_brick "$pid" "$file"
+    [ "$kind" != vols ] || prepare_brick "$pid" "$file"
     return
   done
   # Only the second miss in a row counts, because glusterd may be starting the process.
@@ -111,7 +128,7 @@ check() {
 
 # GlusterFS writes these logs itself, and the host may have no logrotate. They are checked about once a minute.
 rotate_logs() {
-  ((rounds++ % 40 == 0)) || return
+  ((rounds % 40 == 0)) || return
   bash "${0%/*}/rotate-logs.sh" "/proc/$glusterd/root/var/log/glusterfs" 4000000 &
 }
 
@@ -121,7 +138,9 @@ while true; do
     state=/proc/$glusterd/root/var/lib/glusterd
     check vols
     check shd
+    unblock_heal
     rotate_logs
+    ((rounds += 1))
   fi
   read -rt 1.5 -u "$empty"
 done

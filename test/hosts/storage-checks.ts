@@ -33,6 +33,8 @@ export async function checkRestartWithoutPeers(cluster: DeployedCluster): Promis
     // A brick leaves this behind if it dies while it creates a file.
     const incomplete = `${glusterLayout(hostPaths(name)).brick}/home/incomplete`;
     await own.host.sh(`kill -KILL ${killed.join(' ')}; touch ${incomplete}`);
+    // As `tar` unpacks a link. Without the supervisor's help, this folder would never heal.
+    await site.server(2).host.sh(`cd ${glusterLayout(hostPaths(name)).share}/home; ln -s target unpacked; touch -h unpacked`);
     const restarted = await successorsOf(killed);
     await until('the incomplete file is removed', () => succeeds(own.host.sh(`test ! -e ${incomplete}`)), 30_000, 200);
     for (const pid of restarted) assert.equal((await own.host.sh(`ps -o unit= -p ${pid}`)).trim(), glusterd);
@@ -49,6 +51,7 @@ export async function checkRestartWithoutPeers(cluster: DeployedCluster): Promis
     await successorsOf(restarted);
   }
   await cluster.redundant();
+  assert.equal(await own.host.sh(`readlink ${glusterLayout(hostPaths(name)).brick}/home/unpacked`), 'target\n');
 }
 
 /** The kernel must run on another host than Jupyter. A thread of it keeps the file's name in that host's cache. */

@@ -57,7 +57,7 @@ export const suites: ReadonlyMap<string, Suite> = new Map<string, Suite>([
     {
       ...withClusters,
       folders: ['rig'],
-      parallel: /\/(brick-crash|felix|notebook-dir|packet-rules|routes|server-forwarding|(share|name)-cache)\.test/,
+      parallel: /\/(brick-crash|stuck-heal|felix|notebook-dir|packet-rules|routes|server-forwarding|(share|name)-cache)\.test/,
     },
   ],
   ['attacks', { ...withClusters, folders: ['attacks'] }],

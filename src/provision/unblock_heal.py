@@ -1,0 +1,116 @@
+"""unblock_heal.py STATE VOLUME BRICK LOG STAMP ENTER: works around two bugs that keep a folder from ever healing.
+
+STATE is glusterd's folder, LOG the brick's log, and ENTER runs a command in glusterd's namespaces. STAMP's mtime is the start of the last
+run that succeeded.
+"""
+
+import os
+import re
+import stat
+import subprocess
+import sys
+import time
+from datetime import datetime
+from pathlib import Path
+
+# A brick's record of what another brick has missed has three 32-bit counters: data, metadata and entries.
+METADATA = slice(4, 8)
+ENTRIES = slice(8, 12)
+
+MISTAKEN_FOLDER = re.compile(rb"(?m)^\[([-\d]+ [:.\d]+ \+0000)\] E \[MSGID: 115005\] \S+ \S+ [-\w]{36}: parent type not directory")
+LOG_TAIL_BYTES = 500_000
+INODE_LIMIT = "network.inode-lru-limit"
+# GlusterFS' default. `volume reset` would not change a running brick.
+NORMAL_LIMIT = "16384"
+# 0 means unlimited.
+LOWEST_LIMIT = "1"
+
+
+def read_fields(file: Path) -> dict[str, str]:
+    return dict(line.split("=", 1) for line in file.read_text().splitlines() if "=" in line)
+
+
+def other_bricks(state: Path, volume: str, brick: Path) -> list[str]:
+    """The attributes that hold this brick's records about them. The list starts after this brick, and wraps around."""
+    bricks = sorted(map(read_fields, (state / "vols" / volume / "bricks").iterdir()), key=lambda fields: fields["brick-id"])
+    own = (read_fields(state / "glusterd.info")["UUID"], str(brick))
+    position = [(fields["uuid"], fields["path"]) for fields in bricks].index(own)
+    return [f"trusted.afr.{fields['brick-id']}" for fields in bricks[position + 1 :] + bricks[:position]]
+
+
+def handle_of(store: Path, gfid: str) -> Path:
+    return store / gfid[:2] / gfid[2:4] / gfid
+
+
+def attributes_of(path: Path, follow_symlinks: bool = False) -> dict[str, bytes]:
+    return {name: os.getxattr(path, name, follow_symlinks=follow_symlinks) for name in os.listxattr(path, follow_symlinks=follow_symlinks)}
+
+
+def records_to_drop(store: Path, link: dict[str, bytes], others: list[str]) -> list[str]:
+    for place in (os.fsdecode(value) for name, value in link.items() if name.startswith("trusted.gfid2path.")):
+        folder = attributes_of(handle_of(store, place.partition("/")[0]), follow_symlinks=True)
+        if all(any(folder.get(other, b"")[ENTRIES]) for other in others):
+            # The folder heals from this brick alone. A link that is recreated gets a new record, and leaves this index.
+            return others if (store / "indices/entry-changes" / place).exists() else []
+    # Of two bricks with the record, one keeps it, and the metadata heals from there.
+    return others[1:]
+
+
+def release_links(brick: Path, others: list[str]) -> None:
+    """GlusterFS cannot recreate a symbolic link on a brick if all sources record its metadata as missed there (upstream issue 4064)."""
+    store = brick / ".glusterfs"
+    for gfid in os.listdir(store / "indices/xattrop"):
+        handle = handle_of(store, gfid)
+        try:
+            status = handle.lstat()
+            # A folder's handle is a link too, but with one name.
+            if not stat.S_ISLNK(status.st_mode) or status.st_nlink == 1:
+                continue
+            link = attributes_of(handle)
+            for other in records_to_drop(store, link, others):
+                counters = bytearray(link.get(other, b""))
+                if any(counters[METADATA]):
+                    counters[METADATA] = bytes(4)
+                    os.setxattr(handle, other, counters, follow_symlinks=False)
+        except FileNotFoundError:
+            continue
+        except OSError as error:
+            print(f"skipped the link {gfid}: {error}")
+
+
+def has_mistaken_folder(log: Path, since: float) -> bool:
+    """A lookup that races with `mkdir` can make a brick cache the folder as a link. The brick then refuses all entries in it."""
+    with log.open("rb") as file:
+        file.seek(max(0, log.stat().st_size - LOG_TAIL_BYTES))
+        times = MISTAKEN_FOLDER.findall(file.read())
+    return bool(times) and datetime.strptime(times[-1].decode(), "%Y-%m-%d %H:%M:%S.%f %z").timestamp() >= since
+
+
+def set_inode_limit(enter: str, volume: str, limit: str) -> None:
+    command = [enter, "gluster", "--mode=script", "volume", "set", volume, INODE_LIMIT, limit]
+    subprocess.run(command, check=True, timeout=60, stdout=subprocess.DEVNULL)
+
+
+def unblock(state: Path, volume: str, brick: Path, log: Path, stamp: Path, enter: str) -> None:
+    started = time.time()
+    release_links(brick, other_bricks(state, volume, brick))
+    if has_mistaken_folder(log, stamp.stat().st_mtime if stamp.exists() else 0):
+        # Unlike a restart, this keeps the brick's connections and locks.
+        print("the brick has mistaken a folder for a link; emptying the inode cache")
+        set_inode_limit(enter, volume, LOWEST_LIMIT)
+        # The bricks fetch the change after the command has returned.
+        time.sleep(1)
+    # An interrupted run, on any host, may have lowered it too.
+    if read_fields(state / "vols" / volume / "info").get(INODE_LIMIT) == LOWEST_LIMIT:
+        set_inode_limit(enter, volume, NORMAL_LIMIT)
+    stamp.touch()
+    os.utime(stamp, (started, started))
+
+
+if __name__ == "__main__":
+    state, volume, brick, log, stamp, enter = sys.argv[1:]
+    try:
+        unblock(Path(state), volume, Path(brick), Path(log), Path(stamp), enter)
+    # glusterd may be rewriting its files.
+    except (OSError, LookupError, ValueError, subprocess.SubprocessError) as error:
+        sys.exit(f"cannot unblock the heal: {error!r}")

@@ -1,0 +1,87 @@
+/** Heals that GlusterFS cannot finish by itself. Needs no cluster. */
+import assert from 'node:assert/strict';
+import { join } from 'node:path';
+import { after, before, describe, test } from 'node:test';
+import { until } from '../deadline.ts';
+import { createVolume, type Volume } from './share-cache/volume.ts';
+
+describe('unblocking the heal', { skip: process.getuid?.() === 0 ? false : 'needs root' }, () => {
+  const cleanup = new AsyncDisposableStack();
+  let volume: Volume;
+  const script = join(import.meta.dirname, '../../src/provision/unblock_heal.py');
+  const unblock = async (): Promise<string> => {
+    let output = '';
+    for (const brick of [0, 1, 2]) {
+      const log = `/var/log/glusterfs/bricks/*-brick${brick}.log`;
+      output += await volume.sh(`python3 -IBS ${script} /var/lib/glusterd share ${volume.brick(brick)} ${log} /run/checked${brick} env`);
+    }
+    return output;
+  };
+  const contents = (folder: string) => volume.sh(`cd ${folder}; { find . -printf '%p %y %U %l\\n'; grep -r . || true; } | sort`);
+  const inodeLimit = () => volume.sh(`gluster volume get share network.inode-lru-limit | awk 'END { print $2 }'`);
+
+  before(async () => {
+    volume = await createVolume(cleanup);
+    await volume.mount();
+  });
+  after(() => cleanup.disposeAsync());
+
+  for (const missing of [0, 2])
+    test(`brick ${missing} gets the links that were unpacked or re-owned without it`, async () => {
+      const share = `${volume.shares[0]}/links${missing}`;
+      await volume.sh(`mkdir ${share}; cd ${share}; ln -s a earlier`);
+      await volume.killBrick(missing);
+      await volume.sh(`
+        cd ${share}; mkdir new; echo a >a; echo z >new/z
+        for link in one two new/one new/two; do ln -s a $link; touch -h $link; done
+        ln -P one second-name; chown -h 1000 earlier one new/two`);
+      const expected = await contents(share);
+      await volume.restartBricks();
+      await unblock();
+      await volume.heal();
+      for (const brick of [0, 1, 2]) assert.equal(await contents(`${volume.brick(brick)}/links${missing}`), expected);
+    });
+
+  for (const source of [0, 1])
+    test(`links heal although only brick ${source} has all changes of their folder`, async () => {
+      const share = `${volume.shares[0]}/only${source}`;
+      await volume.sh(`mkdir ${share}`);
+      for (const missing of [0, 1, 2].filter((brick) => brick !== source)) {
+        await volume.killBrick(missing);
+        await volume.sh(`cd ${share}; ln -s a link${missing}; chown -h 1000 link${missing}`);
+        await volume.restartBricks();
+      }
+      const expected = await contents(`${volume.brick(source)}/only${source}`);
+      await unblock();
+      await volume.heal();
+      for (const brick of [0, 1, 2]) assert.equal(await contents(`${volume.brick(brick)}/only${source}`), expected);
+    });
+
+  test('a brick that took a folder for a link accepts entries in it again', async () => {
+    const limit = await inodeLimit();
+    const [share, brick] = [`${volume.shares[0]}/mistaken`, `${volume.brick(1)}/mistaken`];
+    await volume.sh(`mkdir ${share}`);
+    await volume.killBrick(1);
+    // With a second name, the folder's handle passes for a user's link, as it does in the race with its creation.
+    await volume.sh(`
+      id=$(getfattr -e hex -n trusted.gfid ${brick} | sed -nE 's/.*0x(.{8})(.{4})(.{4})(.{4})/\\1-\\2-\\3-\\4-/p')
+      cd ${volume.brick(1)}/.glusterfs; ln -P \${id:0:2}/\${id:2:2}/$id second-name; touch indices/xattrop/$id`);
+    await volume.restartBricks();
+    await volume.sh(`
+      gluster volume set share self-heal-daemon on; gluster volume heal share info; gluster volume set share self-heal-daemon off
+      rm ${volume.brick(1)}/.glusterfs/second-name; echo saved >${share}/file; test ! -e ${brick}/file`);
+    await until('the brick has logged the error', async () => /inode cache/.test(await unblock()), 30_000, 500);
+    await volume.heal();
+    assert.equal(await volume.sh(`cat ${brick}/file`), 'saved\n');
+    assert.equal(await inodeLimit(), limit);
+    await unblock();
+    assert.equal(await unblock(), '', 'an old error is not handled again');
+  });
+
+  test('the inode cache gets its size back if a host was lost while it emptied the cache', async () => {
+    const limit = await inodeLimit();
+    await volume.sh('gluster volume set share network.inode-lru-limit 1');
+    await unblock();
+    assert.equal(await inodeLimit(), limit);
+  });
+});
