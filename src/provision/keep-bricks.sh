@@ -48,8 +48,8 @@ prepare_brick() {
   # A new brick creates these folders while it starts.
   [ -d "$brick/.glusterfs/ff" ] || return
   prepared_pid=$pid
-  # They hold each entry's handle. `mkdir` fails on this brick if another host looks the folder up while its handle is written, and a
-  # server's synchronous writes make that last milliseconds. The synchronous change that follows each handle commits it anyway.
+  # Their subfolders hold each entry's handle. `mkdir` fails on this brick if another host looks the folder up while such a subfolder is
+  # created, and a server's synchronous writes make that last milliseconds. The synchronous change that follows a handle commits it anyway.
   chattr -S "$brick"/.glusterfs/?? 2>/dev/null
   run_helper clean_brick.py "$brick" "$pid_file"
 }
@@ -58,6 +58,7 @@ prepare_brick() {
 unblock_heal() {
   local log=/proc/$glusterd/root$brick_log stamp=$run/gluster/regent-heal-checked
   ((rounds % 10 == 0)) && is_running "$prepared_pid" glusterfs && [ ! -e "/proc/$unblocking_pid/exe" ] || return
+  unblocking_pid=0
   [ "$log" -nt "$stamp" ] || compgen -G "$brick/.glusterfs/indices/xattrop/[!x]*" >/dev/null || return
   run_helper unblock_heal.py "$state" "$volume" "$brick" "$log" "$stamp" "$enter"
   unblocking_pid=$!

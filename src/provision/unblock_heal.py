@@ -10,14 +10,14 @@ import stat
 import subprocess
 import sys
 import time
-from datetime import datetime
+from collections.abc import Iterator
 from pathlib import Path
 
 # A brick's record of what another brick has missed has three 32-bit counters: data, metadata and entries.
 METADATA = slice(4, 8)
 ENTRIES = slice(8, 12)
 
-MISTAKEN_FOLDER = re.compile(rb"(?m)^\[([-\d]+ [:.\d]+ \+0000)\] E \[MSGID: 115005\] \S+ \S+ [-\w]{36}: parent type not directory")
+MISTAKEN_FOLDER = re.compile(rb"(?m)^\[([-\d]+ [:.\d]+) \+0000\] E \[MSGID: 115005\] \S+ \S+ [-\w]{36}: parent type not directory")
 LOG_TAIL_BYTES = 500_000
 INODE_LIMIT = "network.inode-lru-limit"
 # GlusterFS' default. `volume reset` would not change a running brick.
@@ -32,7 +32,8 @@ def read_fields(file: Path) -> dict[str, str]:
 
 def other_bricks(state: Path, volume: str, brick: Path) -> list[str]:
     """The attributes that hold this brick's records about them. The list starts after this brick, and wraps around."""
-    bricks = sorted(map(read_fields, (state / "vols" / volume / "bricks").iterdir()), key=lambda fields: fields["brick-id"])
+    files = [file for file in (state / "vols" / volume / "bricks").iterdir() if file.suffix != ".tmp"]
+    bricks = sorted(map(read_fields, files), key=lambda fields: fields["brick-id"])
     own = (read_fields(state / "glusterd.info")["UUID"], str(brick))
     position = [(fields["uuid"], fields["path"]) for fields in bricks].index(own)
     return [f"trusted.afr.{fields['brick-id']}" for fields in bricks[position + 1 :] + bricks[:position]]
@@ -42,18 +43,20 @@ def handle_of(store: Path, gfid: str) -> Path:
     return store / gfid[:2] / gfid[2:4] / gfid
 
 
-def attributes_of(path: Path, follow_symlinks: bool = False) -> dict[str, bytes]:
-    return {name: os.getxattr(path, name, follow_symlinks=follow_symlinks) for name in os.listxattr(path, follow_symlinks=follow_symlinks)}
+def attributes_of(path: Path) -> dict[str, bytes]:
+    return {name: os.getxattr(path, name, follow_symlinks=False) for name in os.listxattr(path, follow_symlinks=False)}
 
 
-def records_to_drop(store: Path, link: dict[str, bytes], others: list[str]) -> list[str]:
+def records_to_drop(store: Path, link: dict[str, bytes], others: list[str]) -> Iterator[str]:
     for place in (os.fsdecode(value) for name, value in link.items() if name.startswith("trusted.gfid2path.")):
-        folder = attributes_of(handle_of(store, place.partition("/")[0]), follow_symlinks=True)
-        if all(any(folder.get(other, b"")[ENTRIES]) for other in others):
-            # The folder heals from this brick alone. A link that is recreated gets a new record, and leaves this index.
-            return others if (store / "indices/entry-changes" / place).exists() else []
-    # Of two bricks with the record, one keeps it, and the metadata heals from there.
-    return others[1:]
+        folder = attributes_of(handle_of(store, place.partition("/")[0]).resolve())
+        behind = [other for other in others if any(folder.get(other, b"")[ENTRIES])]
+        if behind != others:
+            # Of the folder's two sources, one keeps its record, and the link's metadata heals from there.
+            yield from (other for other in behind if other != others[0])
+        elif (store / "indices/entry-changes" / place).exists():
+            # This brick is the only source, and the name is new. The heal restores the record, unless the link was only renamed.
+            yield from behind
 
 
 def release_links(brick: Path, others: list[str]) -> None:
@@ -78,12 +81,18 @@ def release_links(brick: Path, others: list[str]) -> None:
             print(f"skipped the link {gfid}: {error}")
 
 
+def log_time(seconds: float) -> bytes:
+    return f"{time.strftime('%Y-%m-%d %H:%M:%S', time.gmtime(seconds))}.{int(seconds % 1 * 1e6):06}".encode()
+
+
 def has_mistaken_folder(log: Path, since: float) -> bool:
     """A lookup that races with `mkdir` can make a brick cache the folder as a link. The brick then refuses all entries in it."""
     with log.open("rb") as file:
         file.seek(max(0, log.stat().st_size - LOG_TAIL_BYTES))
         times = MISTAKEN_FOLDER.findall(file.read())
-    return bool(times) and datetime.strptime(times[-1].decode(), "%Y-%m-%d %H:%M:%S.%f %z").timestamp() >= since
+    # The log has users' file names, which can imitate a line with any time.
+    first, last = log_time(since), log_time(time.time())
+    return any(first <= logged <= last for logged in times)
 
 
 def set_inode_limit(enter: str, volume: str, limit: str) -> None:
@@ -94,7 +103,8 @@ def set_inode_limit(enter: str, volume: str, limit: str) -> None:
 def unblock(state: Path, volume: str, brick: Path, log: Path, stamp: Path, enter: str) -> None:
     started = time.time()
     release_links(brick, other_bricks(state, volume, brick))
-    if has_mistaken_folder(log, stamp.stat().st_mtime if stamp.exists() else 0):
+    # The log outlives a boot, unlike the stamp. An error that still matters recurs with each attempt to heal.
+    if stamp.exists() and has_mistaken_folder(log, stamp.stat().st_mtime):
         # Unlike a restart, this keeps the brick's connections and locks.
         print("the brick has mistaken a folder for a link; emptying the inode cache")
         set_inode_limit(enter, volume, LOWEST_LIMIT)
