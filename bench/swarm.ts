@@ -2,7 +2,7 @@
 import { execFileSync, spawn } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
-import { existsSync, mkdtempSync, readFileSync } from 'node:fs';
+import { chmodSync, existsSync, mkdirSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { chooseNet, parseRoutes } from '../src/targets/local/addresses.ts';
@@ -53,13 +53,25 @@ export async function startSwarm(cgroupParent: string): Promise<Swarm> {
     const [url, token] = [`http://${address}:8888`, randomUUID()];
     const service = ['--detach', '--name=jupyter', '--network=host', '--restart-delay=0s', '--user=regent', '--env=HOME=/tmp'];
     const lab = ['lab', '--no-browser', `--ip=${address}`, '--port=8888', `--IdentityProvider.token=${token}`, '--notebook-dir=/tmp'];
-    docker(host, 'service', 'create', ...service, '--no-resolve-image', '--entrypoint=/opt/jupyter/bin/jupyter', tag, ...lab);
+    const kernel = [`--mount=type=bind,source=${writeKernelspec(folder)},target=/plain/kernels/python3`, '--env=JUPYTER_PATH=/plain'];
+    docker(host, 'service', 'create', ...service, ...kernel, '--no-resolve-image', '--entrypoint=/opt/jupyter/bin/jupyter', tag, ...lab);
     await untilCellRuns(url, token, () => undefined);
     return { url, token, container: () => docker(host, 'ps', '--quiet'), kill: (id) => void docker(host, 'kill', id), stop };
   } catch (error) {
     await stop();
     throw error;
   }
+}
+
+/** The image's own kernelspec names a Python that only Regent's start-up creates. Returns the kernelspec's folder. */
+function writeKernelspec(parent: string): string {
+  const folder = join(parent, 'kernelspec');
+  const argv = ['/opt/jupyter/bin/python', '-m', 'ipykernel_launcher', '-f', '{connection_file}'];
+  mkdirSync(folder);
+  writeFileSync(join(folder, 'kernel.json'), JSON.stringify({ argv, language: 'python' }));
+  chmodSync(folder, 0o755);
+  chmodSync(join(folder, 'kernel.json'), 0o644);
+  return folder;
 }
 
 /** Connects the host to a process' network namespace by a veth pair. Resolves to the address inside the namespace. */

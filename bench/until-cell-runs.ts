@@ -32,7 +32,7 @@ export async function untilCellRuns(url: string, token: string, kill: () => void
   const headers = { authorization: `token ${token}` };
   const beganMs = performance.now();
   kill();
-  for (;;) {
+  while (performance.now() - beganMs < timeoutMs) {
     try {
       const response = await fetch(`${url}/api/kernels`, { method: 'POST', headers, signal: AbortSignal.timeout(10_000) });
       const { id } = (await response.json()) as { id: string };
@@ -45,4 +45,5 @@ export async function untilCellRuns(url: string, token: string, kill: () => void
     }
     await pause(retryMs);
   }
+  throw new Error(`no cell runs at ${url}`);
 }
