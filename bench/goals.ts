@@ -18,7 +18,8 @@ export const limits = {
   'servers.voters': { unit: 's', released: 19.24, goal: 30, guard: 30 },
   'servers.killedLeader': { unit: '× local', released: 1.8, goal: 1.5, guard: 2.5 },
   'failover.leader': { unit: '× Swarm', released: 0.17, goal: 0.25, guard: 0.25 },
-  'failover.spread': { unit: '× Swarm', released: 0.12, goal: 0.15, guard: 0.15 },
+  // On a slower machine, 0.4.0 takes 0.14.
+  'failover.spread': { unit: '× Swarm', released: 0.12, goal: 0.15, guard: 0.2 },
   'release.save': { unit: '× release 0.4.0', released: 1, goal: 1.1, guard: 1.3 },
   'release.cell': { unit: '× release 0.4.0', released: 1, goal: 1.1, guard: 1.3 },
   'release.print': { unit: '× release 0.4.0', released: 1, goal: 1.1, guard: 1.3 },
@@ -72,7 +73,8 @@ export const limits = {
   'idle.anonymousMb': { unit: '× late 0.1.0', released: 0.91, goal: 1, guard: 1.15 },
   'daemon.cpu': { unit: '%', released: 2, goal: 3, guard: 3 },
   'daemon.memory': { unit: 'MB', released: 131, goal: 130, guard: 145 },
-  'repair.follower': { unit: '× the script', released: 0.85, goal: 1, guard: 1.1 },
+  // On a slower machine, 0.4.0 takes 1.08.
+  'repair.follower': { unit: '× the script', released: 0.85, goal: 1, guard: 1.3 },
   'up.first': { unit: '× the script', released: 1.09, goal: 1.2, guard: 1.3 },
   'up.restart': { unit: '× the script', released: 0.71, goal: 0.7, guard: 0.85 },
   'inspector-page.loss': { unit: 'ms', released: 38, goal: 300, guard: 300 },
