@@ -6,8 +6,10 @@ import type { Browser, Page } from 'playwright-core';
 import { createActor, createMachine, sendTo } from 'xstate';
 import { defineJobActors } from '../../../src/actors/job.actors.ts';
 import { createJobStore } from '../../../src/adapters/ssh/jobs.ts';
+import type { ClusterActor } from '../../../src/daemon/cluster-logic.ts';
 import type { DaemonContext } from '../../../src/daemon/context.ts';
 import { jobs } from '../../../src/daemon/features/jobs.ts';
+import { Scheduler } from '../../../src/daemon/jobs/scheduler.ts';
 import type { Job } from '../../../src/domain/jobs/job.ts';
 import { jobsMachine } from '../../../src/machines/jobs.machine.ts';
 import { until } from '../../deadline.ts';
@@ -31,7 +33,8 @@ function startDaemon(t: TestContext, fleet: Fleet): () => void {
   const stops: (() => unknown)[] = [() => actor.stop()];
   const ignore = (): void => undefined;
   const unused = { api: { handle: ignore }, log: { debug: ignore }, settings: {}, extendStatus: ignore, collectors: new Map() };
-  void jobs({ ...unused, actor, shell: fleet, onStop: (hook: () => unknown) => stops.push(hook) } as unknown as DaemonContext);
+  const scheduler = new Scheduler(actor as unknown as ClusterActor);
+  void jobs({ ...unused, actor, scheduler, shell: fleet, onStop: (hook: () => unknown) => stops.push(hook) } as unknown as DaemonContext);
   actor.start().send({ type: 'begin' });
   const stop = (): void => stops.forEach((each) => each());
   t.after(stop);
@@ -72,7 +75,7 @@ export function jobCases(current: () => World): void {
 
     const show = async () => (await fleet.api<{ job: Job }>('POST', 'regent/jobs/show', { job: 'sales' })).job;
     await until('a run succeeds', async () => (await show()).runs[0]?.status === 'succeeded', 180_000, 1_000);
-    assert.match((await show()).owner ?? '', /\w/);
+    assert.equal((await show()).owner, null, 'only logins name an owner');
     const later = await openLab(t, browser, fleet);
     await later.locator('.jp-Launcher').waitFor();
     await fromRunMenu(later, 'regent:jobs');
