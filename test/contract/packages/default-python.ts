@@ -43,7 +43,9 @@ export function defaultPythonCases(world: () => World): void {
 
   slowTest("a rollout's kernel check does not depend on the notebook's Python", () => {
     const check = 'chpst -u regent:regent /opt/jupyter/bin/python -B /usr/lib/regent/python/regent_kernel_check.py';
-    const withoutIt = `mount -t tmpfs empty ${userPrefix} && ${check} && echo passed`;
+    // The image has no `mount`.
+    const hide = 'import ctypes, sys; sys.exit(ctypes.CDLL(None).mount(*map(str.encode, sys.argv[1:]), 0, None))';
+    const withoutIt = `/opt/jupyter/bin/python -c "${hide}" empty ${userPrefix} tmpfs && ${check} && echo passed`;
     assert.equal(world().fleet.leader.container.inside(`unshare --mount --propagation unchanged sh -c '${withoutIt}'`), 'passed\n');
   });
 
