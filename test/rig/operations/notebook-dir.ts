@@ -95,8 +95,11 @@ export function notebookDirTests(): void {
     await inContainer(writeNotebook('report.ipynb', 'print(open("notes.txt").read())'));
     await regent('jobs add', `${await inContainer('pwd -P')}/report.ipynb`, '--schedule', '0 0 1 1 *');
     await regent('jobs run', 'report');
-    const finished = async () => JSON.parse(await regent('jobs show', 'report', '--json')).job.runs[0].result;
-    const result = join(folder, await until('the run has a result', finished, 60_000, 500));
+    // A run has its result's path from the start, before the file exists.
+    const ended = async () => JSON.parse(await regent('jobs show', 'report', '--json')).job.runs.find(({ endedMs }) => endedMs !== null);
+    const run = await until('the run ends', ended, 60_000, 500);
+    assert.equal(run.status, 'succeeded', run.reason);
+    const result = join(folder, run.result);
     assert.deepEqual([JSON.parse(readFileSync(result, 'utf8')).cells[0].outputs[0].text].flat(), ['second\n']);
     assert.deepEqual(ownerOf(result), [uid, gid]);
   });
