@@ -1,6 +1,5 @@
 /** Tools that work inside cells. */
-import assert from 'node:assert/strict';
-import { Notebook } from '../../contract/outputs/notebook.ts';
+import { becomes, Notebook } from '../../contract/outputs/notebook.ts';
 import { until } from '../../deadline.ts';
 import { installSmallWheel } from '../../small-wheel.ts';
 import { runCell, type Tool } from '../tool.ts';
@@ -20,7 +19,10 @@ export const languageServer: Tool = {
       const mark = tab.cell(0).locator('.cm-lintRange', { hasText: `undefined_${round}` });
       let attempt = 0;
       const isMarked = async (): Promise<boolean> => {
-        await tab.edit(0, `import for_lsp_${round} as added\nprint(undefined_${round}, ${(attempt += 1)})`);
+        attempt += 1;
+        // An autosave may have kept the incomplete line below, and pyflakes then reports only the syntax error.
+        await tab.edit(1, `print(${attempt})`);
+        await tab.edit(0, `import for_lsp_${round} as added\nprint(undefined_${round}, ${attempt})`);
         return mark.waitFor({ timeout: 5_000 }).then(
           () => true,
           () => false,
@@ -58,7 +60,7 @@ export const codeFormatter: Tool = {
       await tab.page.getByTitle('Format notebook').click();
       await tab.cell(0).getByText(`x = {"round": ${round}}`).waitFor();
       await tab.save();
-      assert.deepEqual(notebook.sources, [`import os\nimport sys\n\nx = {"round": ${round}}`]);
+      await becomes(() => notebook.sources, [`import os\nimport sys\n\nx = {"round": ${round}}`]);
     };
   },
 };
@@ -78,8 +80,8 @@ export const executeTime: Tool = {
         .getByText(/^Last executed at .* in \d/)
         .waitFor();
       await tab.save();
-      const { execution } = (notebook.cells[round - 1]?.metadata ?? {}) as { execution?: Record<string, string> };
-      assert.ok(Date.parse(execution?.['shell.execute_reply'] ?? '') >= startedAt, JSON.stringify(execution));
+      const times = () => (notebook.cells[round - 1]?.metadata ?? {}) as { execution?: Record<string, string> };
+      await until('the times are saved', () => Date.parse(times().execution?.['shell.execute_reply'] ?? '') >= startedAt, 40_000, 100);
     };
   },
 };

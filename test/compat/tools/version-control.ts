@@ -54,7 +54,7 @@ export const jupytext: Tool = {
       await tab.runAll();
       await tab.shows(0, `${round * 7}\n`);
       await tab.save();
-      assert.ok(readFileSync(notebook.file.replace(/ipynb$/, 'py'), 'utf8').includes(`# %%\nprint(${round} * 7)\n`));
+      await becomes(() => readFileSync(notebook.file.replace(/ipynb$/, 'py'), 'utf8').includes(`# %%\nprint(${round} * 7)\n`), true);
 
       await world.shell(`sed -i 's/^note = .*/note = ${round}/' paired.py`);
       await tab.menu('File', 'docmanager:reload');
