@@ -33,12 +33,14 @@ function engineSettings(): ClusterSettings {
   };
 }
 
+const ownLauncher = join(thisCheckout, 'regent');
+
 export class DeployedCluster {
   readonly site: Site;
   readonly name: string;
   readonly configFile: string;
-  /** The `regent` that commands run. */
-  launcher: string = join(thisCheckout, 'regent');
+  /** The `regent` that commands run. Another checkout uses its own cache, which must have its image. */
+  launcher: string = ownLauncher;
   /** With the token. Set by `deploy`. */
   url = '';
   #settings: ClusterSettings = {};
@@ -61,7 +63,9 @@ export class DeployedCluster {
   /** The command line of a `regent` command for this cluster. */
   argv(...args: string[]): readonly string[] {
     const config = ['deploy', 'undeploy'].includes(args[0] ?? '') ? [this.configFile] : ['--config', this.configFile];
-    return [this.launcher, ...args.toSpliced(args[0] === 'ssh' ? 1 : args.length, 0, ...config)];
+    // `./regent test` exports this checkout's cache.
+    const prefix = this.launcher === ownLauncher ? [] : ['env', '--unset=REGENT_CACHE'];
+    return [...prefix, this.launcher, ...args.toSpliced(args[0] === 'ssh' ? 1 : args.length, 0, ...config)];
   }
 
   attempt(...args: string[]): Promise<CommandResult> {

@@ -133,7 +133,7 @@ async function buildNextVersion(folder: string): Promise<string> {
   await command('sh', ['-c', 'cp "$0"/etcd-*.tar "$1"', cacheDirectory(), join(folder, '.cache')]);
   appendFileSync(join(folder, 'src/daemon/daemon.ts'), "console.log('this is the next daemon');\n");
   writeFileSync(join(folder, 'image/rootfs/etc/next-version'), 'next\n');
-  await command(join(folder, 'regent'), ['image'], { timeoutMs: 900_000 });
+  await command('env', ['--unset=REGENT_CACHE', join(folder, 'regent'), 'image'], { timeoutMs: 900_000 });
   return join(folder, 'regent');
 }
 
