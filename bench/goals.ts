@@ -16,7 +16,8 @@ interface Limits {
 export const limits = {
   'servers.usable': { unit: 's', released: 5.49, goal: 8, guard: 8 },
   'servers.voters': { unit: 's', released: 19.24, goal: 30, guard: 30 },
-  'servers.killedLeader': { unit: '× local', released: 1.8, goal: 1.5, guard: 2.5 },
+  // On a slower machine, the servers saturate its cores, and 0.4.0 takes about 2. Runs of the same code differ by 0.4.
+  'servers.killedLeader': { unit: '× local', released: 1.8, goal: 1.5, guard: 3 },
   'failover.leader': { unit: '× Swarm', released: 0.17, goal: 0.25, guard: 0.25 },
   // On a slower machine, 0.4.0 takes 0.14.
   'failover.spread': { unit: '× Swarm', released: 0.12, goal: 0.15, guard: 0.2 },
