@@ -15,8 +15,9 @@ export const languageServer: Tool = {
       // The language server has ended with its container, and the extension does not reconnect.
       if (round === 2) await tab.reload();
       await world.shell(installSmallWheel('pip', `for_lsp_${round}`, 1));
+      // Marks can overlap, and Playwright rejects a wait for a locator with several matches.
+      const mark = tab.cell(0).locator('.cm-lintRange', { hasText: `undefined_${round}` }).first();
       // The extension drops an edit that is made before it has connected to the language server.
-      const mark = tab.cell(0).locator('.cm-lintRange', { hasText: `undefined_${round}` });
       let attempt = 0;
       const isMarked = async (): Promise<boolean> => {
         attempt += 1;
