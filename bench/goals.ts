@@ -78,6 +78,9 @@ export const limits = {
   'repair.follower': { unit: '× the script', released: 0.85, goal: 1, guard: 1.3 },
   'up.first': { unit: '× the script', released: 1.09, goal: 1.2, guard: 1.3 },
   'up.restart': { unit: '× the script', released: 0.71, goal: 0.7, guard: 0.85 },
+  // On a slower machine, 0.4.0 takes 35 to 65. The benchmark also limits the ratio to an event without an inspector.
+  'inspector-feed.event': { unit: 'µs', released: 26, goal: 30, guard: 90 },
+  'inspector-feed.growth': { unit: 'MiB', released: null, goal: 24, guard: 24 },
   'inspector-page.loss': { unit: 'ms', released: 38, goal: 300, guard: 300 },
   'inspector-page.crowd': { unit: 'ms', released: 521, goal: 2_000, guard: 2_000 },
 } as const satisfies Readonly<Record<string, Limits>>;
