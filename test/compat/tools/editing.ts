@@ -16,7 +16,10 @@ export const languageServer: Tool = {
       if (round === 2) await tab.reload();
       await world.shell(installSmallWheel('pip', `for_lsp_${round}`, 1));
       // Marks can overlap, and Playwright rejects a wait for a locator with several matches.
-      const mark = tab.cell(0).locator('.cm-lintRange', { hasText: `undefined_${round}` }).first();
+      const mark = tab
+        .cell(0)
+        .locator('.cm-lintRange', { hasText: `undefined_${round}` })
+        .first();
       // The extension drops an edit that is made before it has connected to the language server.
       let attempt = 0;
       const isMarked = async (): Promise<boolean> => {
