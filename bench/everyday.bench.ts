@@ -13,6 +13,7 @@ import { slowdown, timeJobs, type Samples } from './everyday/jobs.ts';
 import { measureNotebookDir } from './everyday/notebook-dir.ts';
 import { timePlainJupyter } from './everyday/plain.ts';
 import { previousRelease, tableOf } from './everyday/table.ts';
+import { selectParts } from './parts.ts';
 import type { Row } from './run.ts';
 
 /** The other rows use files that were accessed within the cache's timeout. */
@@ -24,12 +25,8 @@ const parts = new Map([
 ]);
 
 export default async function measure(): Promise<readonly Row[]> {
-  const known = [...parts.keys()];
-  const selected = (process.env['REGENT_BENCH_PARTS']?.split(',') ?? known).map(
-    (name) => parts.get(name) ?? assert.fail(`REGENT_BENCH_PARTS takes ${known.join(',')}`),
-  );
   const rows: Row[] = [];
-  for (const part of selected) rows.push(...(await part()));
+  for (const part of selectParts(parts)) rows.push(...(await part()));
   return rows;
 }
 

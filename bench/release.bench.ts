@@ -12,12 +12,13 @@ import { notebook, timeRequest } from './everyday/jobs.ts';
 import { freePort } from './free-port.ts';
 import { median } from './median.ts';
 import { launch, spread, type OwnCluster } from './own-cluster.ts';
+import { selectParts } from './parts.ts';
 import type { Row } from './run.ts';
 import { docker } from './swarm.ts';
 import { untilCellRuns } from './until-cell-runs.ts';
 
 const rounds = Number(process.env['REGENT_BENCH_ROUNDS'] ?? 8);
-const parts = process.env['REGENT_BENCH_PARTS']?.split(',') ?? ['idle', 'work', 'failover'];
+const parts = selectParts(new Map(['idle', 'work', 'failover'].map((name) => [name, name])));
 const savesPerRound = 15;
 /** A cluster does some of its work after a save or a failover, which must not slow the other one. */
 const settleMs = 4_000;

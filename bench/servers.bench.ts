@@ -5,12 +5,12 @@ import { User } from '../test/hosts/site/user.ts';
 import { withDeployment, type Deployed } from './deployed.ts';
 import type { LimitName } from './goals.ts';
 import { spread } from './own-cluster.ts';
+import { selectParts } from './parts.ts';
 import { withReferenceCluster } from './reference-cluster.ts';
 import type { Row } from './run.ts';
 import { cutWorstHost, killLeader, settleMs } from './server-faults.ts';
 
-const { REGENT_BENCH_PARTS, REGENT_BENCH_ROUNDS } = process.env;
-const rounds = Number(REGENT_BENCH_ROUNDS ?? 5);
+const rounds = Number(process.env['REGENT_BENCH_ROUNDS'] ?? 5);
 const outageMinutes = 5;
 
 export const parts = new Map([
@@ -21,10 +21,7 @@ export const parts = new Map([
 ]);
 
 export default function measure(): Promise<readonly Row[]> {
-  const known = [...parts.keys()];
-  const selected = (REGENT_BENCH_PARTS?.split(',') ?? known).map(
-    (name) => parts.get(name) ?? assert.fail(`REGENT_BENCH_PARTS takes ${known.join(',')}`),
-  );
+  const selected = selectParts(parts);
   assert.ok(Number.isInteger(rounds) && rounds > 0, 'REGENT_BENCH_ROUNDS takes a positive number');
   return withDeployment(async (deployed) => {
     const rows: Row[] = [];

@@ -7,6 +7,7 @@ import { tableOf } from '../../bench/everyday/table.ts';
 import { fixedWorkload } from '../../bench/fixed-workload.ts';
 import { describeGoal, limits } from '../../bench/goals.ts';
 import { median } from '../../bench/median.ts';
+import { selectParts } from '../../bench/parts.ts';
 import { chooseFollower, isRepaired, type Observation } from '../../bench/repair-condition.ts';
 import { hasRegressed } from '../../bench/run.ts';
 
@@ -81,6 +82,13 @@ test('a missed goal is reported, and only a failed guard or requirement fails th
     [1, 0.99, Number.NaN].map((ratio) => hasRegressed({ ...row, ratio, atLeast: 1 })),
     [false, true, true],
   );
+});
+
+test('an unknown part is refused, so that a benchmark cannot pass by measuring nothing', () => {
+  const parts = new Map(Object.entries({ idle: 1, work: 2, failover: 3 }));
+  assert.deepEqual(selectParts(parts, 'failover,idle'), [3, 1]);
+  for (const list of ['power-cut', 'idle,wrok', ''])
+    assert.throws(() => selectParts(parts, list), /REGENT_BENCH_PARTS takes idle,work,failover/);
 });
 
 test("the simulator's yardstick depends on no other code, and its work has not changed", async () => {
