@@ -18,6 +18,8 @@ export const limits = {
   'servers.voters': { unit: 's', released: 19.24, goal: 30, guard: 30 },
   // On a slower machine, the servers saturate its cores, and 0.4.0 takes about 2. Runs of the same code differ by 0.4.
   'servers.killedLeader': { unit: '× local', released: 1.8, goal: 1.5, guard: 3 },
+  // With the stand-in for Mesos, the local cluster takes half the time, which raises the ratio.
+  'servers.killedLeaderOnStandIn': { unit: '× local', released: 4.09, goal: 1.5, guard: 4.5 },
   'failover.leader': { unit: '× Swarm', released: 0.17, goal: 0.25, guard: 0.25 },
   // On a slower machine, 0.4.0 takes 0.14.
   'failover.spread': { unit: '× Swarm', released: 0.12, goal: 0.15, guard: 0.2 },

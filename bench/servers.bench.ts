@@ -12,6 +12,8 @@ import { cutWorstHost, killLeader, settleMs } from './server-faults.ts';
 
 const rounds = Number(process.env['REGENT_BENCH_ROUNDS'] ?? 5);
 const outageMinutes = 5;
+const killedLeaderLimits: LimitName =
+  process.env['REGENT_TEST_MESOS'] === undefined ? 'servers.killedLeaderOnStandIn' : 'servers.killedLeader';
 
 export const parts = new Map([
   ['deploy', repeatDeploy],
@@ -83,7 +85,7 @@ function killLeaders({ cluster, client }: Deployed): Promise<readonly Row[]> {
     const [local, deployed] = [spread(localMs), spread(deployedMs)];
     return [
       { what: `${rounds} killed leaders of a local cluster, until a save succeeds and a cell runs`, measured: local.text },
-      { what: 'The same on three servers', measured: deployed.text, figure: ['servers.killedLeader', deployed.medianMs / local.medianMs] },
+      { what: 'The same on three servers', measured: deployed.text, figure: [killedLeaderLimits, deployed.medianMs / local.medianMs] },
     ];
   });
 }
