@@ -31,7 +31,8 @@ export const limits = {
   'release.memory': { unit: '× release 0.4.0', released: 1, goal: 1.05, guard: 1.1 },
   'incidents.open': { unit: 's', released: null, goal: 1, guard: 2.5 },
   'incidents.memory': { unit: '× without summaries', released: 1, goal: 1, guard: 1.3 },
-  'incidents.cpu': { unit: '× without summaries', released: 1, goal: 1.05, guard: 1.5 },
+  // Runs differ between 1.2 and 1.5.
+  'incidents.cpu': { unit: '× without summaries', released: null, goal: 1.05, guard: 1.8 },
   // 0.4.0 had only the token.
   'logins.request': { unit: '× the token', released: 1, goal: 1.05, guard: 1.2 },
   'logins.guessing': { unit: '× the token', released: 1, goal: 1.05, guard: 1.3 },
