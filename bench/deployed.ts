@@ -1,8 +1,8 @@
 /** A deployment on three test hosts, for benchmarks. */
-import { DeployedCluster } from '../test/hosts/site/deployed-cluster.ts';
-import type { JupyterClient } from '../test/hosts/site/jupyter-client.ts';
-import { prepareCheckout } from '../test/hosts/site/prepare-checkout.ts';
-import { Site } from '../test/hosts/site/site.ts';
+import { DeployedCluster } from '../test/servers/hosts/site/deployed-cluster.ts';
+import type { JupyterClient } from '../test/servers/hosts/site/jupyter-client.ts';
+import { prepareCheckout } from '../test/servers/hosts/site/prepare-checkout.ts';
+import { Site } from '../test/servers/hosts/site/site.ts';
 
 export interface Deployed {
   readonly cluster: DeployedCluster;

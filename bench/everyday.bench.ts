@@ -5,10 +5,10 @@
  */
 import assert from 'node:assert/strict';
 import { cacheSeconds } from '../src/provision/storage.ts';
-import { prepareRelease } from '../test/hosts/releases.ts';
-import { JupyterClient } from '../test/hosts/site/jupyter-client.ts';
-import { prepareCheckout } from '../test/hosts/site/prepare-checkout.ts';
-import { TestHost, thisCheckout } from '../test/hosts/test-host.ts';
+import { prepareRelease } from '../test/servers/hosts/releases.ts';
+import { JupyterClient } from '../test/servers/hosts/site/jupyter-client.ts';
+import { prepareCheckout } from '../test/servers/hosts/site/prepare-checkout.ts';
+import { TestHost, thisCheckout } from '../test/servers/hosts/test-host.ts';
 import { slowdown, timeJobs, type Samples } from './everyday/jobs.ts';
 import { measureNotebookDir } from './everyday/notebook-dir.ts';
 import { timePlainJupyter } from './everyday/plain.ts';

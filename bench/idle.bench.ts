@@ -7,8 +7,8 @@ import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { hierarchies } from '../src/targets/local/cgroups.ts';
 import { command } from '../src/util/process.ts';
-import { prepareRelease } from '../test/hosts/releases.ts';
-import { TestHost, thisCheckout } from '../test/hosts/test-host.ts';
+import { prepareRelease } from '../test/servers/hosts/releases.ts';
+import { TestHost, thisCheckout } from '../test/servers/hosts/test-host.ts';
 import type { Row } from './run.ts';
 
 const baseline = 'ebfde5d';

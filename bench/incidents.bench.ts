@@ -6,7 +6,7 @@ import { createFeed, type Feed } from '#inspector/feed.ts';
 import { frameOf } from '#inspector/feed-state.ts';
 import { isQuiet } from '../src/inspector/health.ts';
 import { openBrowser, Visitor } from '../test/browser/visitor.ts';
-import { RecordedSite } from '../test/sim/recorded-site.ts';
+import { RecordedSite } from '../test/model/sim/recorded-site.ts';
 import { median } from './median.ts';
 import type { Row } from './run.ts';
 

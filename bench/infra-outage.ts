@@ -7,7 +7,7 @@ import { runCell } from '../src/verify/jupyter-probe.ts';
 import type { GatewayClient } from '../src/adapters/gateway-client.ts';
 import { ApiClient } from '../src/api/client.ts';
 import { readClusterFiles, socketPath } from '../src/targets/local/access/cluster-files.ts';
-import { isOperational } from '../src/domain/status.ts';
+import { isOperational } from '../src/domain/monitoring/status.ts';
 import { servicesFolder } from '../src/targets/local/description.ts';
 import { servicePid } from '../src/targets/local/services.ts';
 import { deferCleanup } from './cleanup.ts';

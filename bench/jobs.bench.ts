@@ -8,7 +8,7 @@ import { isActive, type JobRun } from '../src/domain/jobs/job.ts';
 import { readClusterFiles, socketPath } from '../src/targets/local/access/cluster-files.ts';
 import { command } from '../src/util/process.ts';
 import { provideWheels } from '../test/fixtures/wheels.ts';
-import { writeNotebook } from '../test/job-notebooks.ts';
+import { writeNotebook } from '../test/support/job-notebooks.ts';
 import { spread, withCluster } from './own-cluster.ts';
 import type { Row } from './run.ts';
 

@@ -3,7 +3,7 @@ import { Agent, request } from 'node:http';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { setTimeout as pause } from 'node:timers/promises';
-import { Client } from '../test/contract/users/client.ts';
+import { Client } from '../test/jupyter/features/users/client.ts';
 import { deferCleanup } from './cleanup.ts';
 import { freePort } from './free-port.ts';
 import type { LimitName } from './goals.ts';

@@ -1,7 +1,7 @@
 /** Decodes recorded OFFERS and UPDATE events, and compares that with protobufjs alone, without the conversion to Mesos' JSON shape. */
 import { decode, encode, type Encoding } from '../src/protocols/mesos/codec.ts';
 import { typeOf } from '../src/protocols/mesos/schema.ts';
-import { recordedEvents } from '../test/unit/mesos/recorded.ts';
+import { recordedEvents } from '../test/unit/protocols/mesos/recorded.ts';
 import { alternate } from './alternate.ts';
 import type { Row } from './run.ts';
 

@@ -2,13 +2,13 @@
 import assert from 'node:assert/strict';
 import { join, resolve } from 'node:path';
 import { socketPath } from '../src/targets/local/access/cluster-files.ts';
-import type { ClusterStatus } from '../src/domain/status.ts';
+import type { ClusterStatus } from '../src/domain/monitoring/status.ts';
 import { shellLine } from '../src/targets/local/mesos.ts';
 import { command } from '../src/util/process.ts';
-import { daemonStatus } from '../test/hosts/daemon-status.ts';
-import { JupyterClient } from '../test/hosts/site/jupyter-client.ts';
-import { TestHost } from '../test/hosts/test-host.ts';
-import { until } from '../test/deadline.ts';
+import { daemonStatus } from '../test/servers/hosts/daemon-status.ts';
+import { JupyterClient } from '../test/servers/hosts/site/jupyter-client.ts';
+import { TestHost } from '../test/servers/hosts/test-host.ts';
+import { until } from '../test/support/deadline.ts';
 
 export interface ReferenceCluster {
   readonly client: JupyterClient;

@@ -3,7 +3,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { setTimeout as pause } from 'node:timers/promises';
 import Docker from 'dockerode';
 import { Etcd3 } from 'etcd3';
-import { etcdNameOf } from '../src/domain/membership.ts';
+import { etcdNameOf } from '../src/domain/etcd/membership.ts';
 import { chooseFollower, isRepaired, type Member } from './repair-condition.ts';
 
 const pollMs = 20;

@@ -2,8 +2,8 @@
  * How the CPU time of decisions scales: `node bench/scaling.bench.ts`. The real statecharts run in the simulator. Exits with 1 if a cost
  * grows faster than the logarithm of the input size.
  */
-import { chooseOffers, type PlacementOffer } from '../src/domain/placement.ts';
-import { runHistory } from '../test/sim/history.ts';
+import { chooseOffers, type PlacementOffer } from '../src/domain/mesos/placement.ts';
+import { runHistory } from '../test/model/sim/history.ts';
 import { SimWorld } from '../src/sim/world.ts';
 import { cost } from './cost.ts';
 

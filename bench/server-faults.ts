@@ -1,11 +1,11 @@
 /** Times faults on test hosts, until the user can work again. */
 import { setTimeout as delay } from 'node:timers/promises';
-import type { ClusterStatus } from '../src/domain/status.ts';
-import { until } from '../test/deadline.ts';
-import { containerProcesses, killAll } from '../test/hosts/site/container-processes.ts';
-import type { DeployedCluster } from '../test/hosts/site/deployed-cluster.ts';
-import type { JupyterClient } from '../test/hosts/site/jupyter-client.ts';
-import { arrangeWorstHost } from '../test/hosts/site/worst-host.ts';
+import type { ClusterStatus } from '../src/domain/monitoring/status.ts';
+import { until } from '../test/support/deadline.ts';
+import { containerProcesses, killAll } from '../test/servers/hosts/site/container-processes.ts';
+import type { DeployedCluster } from '../test/servers/hosts/site/deployed-cluster.ts';
+import type { JupyterClient } from '../test/servers/hosts/site/jupyter-client.ts';
+import { arrangeWorstHost } from '../test/servers/hosts/site/worst-host.ts';
 
 /** The time that standby daemons and Jupyters need to load. */
 export const settleMs = 10_000;

@@ -1,7 +1,7 @@
 /** The targets of a deployment on three servers. REGENT_BENCH_PARTS selects among them, and REGENT_BENCH_ROUNDS sets the repetitions. */
 import assert from 'node:assert/strict';
 import { setTimeout as delay } from 'node:timers/promises';
-import { User } from '../test/hosts/site/user.ts';
+import { User } from '../test/servers/hosts/site/user.ts';
 import { withDeployment, type Deployed } from './deployed.ts';
 import type { LimitName } from './goals.ts';
 import { spread } from './own-cluster.ts';

@@ -3,8 +3,8 @@
  * the machine, and every round repeats the same runs.
  */
 import { faults } from '../src/sim/faults.ts';
-import { executeSchedule } from '../test/sim/history.ts';
-import { drawSchedule } from '../test/sim/schedule.ts';
+import { executeSchedule } from '../test/model/sim/history.ts';
+import { drawSchedule } from '../test/model/sim/schedule.ts';
 import { cost } from './cost.ts';
 import { fixedWorkload } from './fixed-workload.ts';
 import { median } from './median.ts';

@@ -1,5 +1,5 @@
 /** A file that is written in pieces of 8 kB on a local cluster, with `share-cache: 1s` against `on`. */
-import { JupyterClient } from '../test/hosts/site/jupyter-client.ts';
+import { JupyterClient } from '../test/servers/hosts/site/jupyter-client.ts';
 import { loadJobs, sizes, slowdown } from './everyday/jobs.ts';
 import { regent, spread, withCluster } from './own-cluster.ts';
 import type { Row } from './run.ts';

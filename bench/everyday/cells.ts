@@ -4,7 +4,7 @@ import { randomUUID } from 'node:crypto';
 import { on } from 'node:events';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { WebSocket } from 'ws';
-import type { JupyterClient } from '../../test/hosts/site/jupyter-client.ts';
+import type { JupyterClient } from '../../test/servers/hosts/site/jupyter-client.ts';
 
 export const cellsPerSample = 20;
 export const printedLines = 100_000;

@@ -5,7 +5,7 @@ import { basename, join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { baseLocks, cacheDirectory } from '../../src/provision/image/image.ts';
 import { fetchWheels } from '../../src/provision/image/wheels.ts';
-import type { JupyterClient } from '../../test/hosts/site/jupyter-client.ts';
+import type { JupyterClient } from '../../test/servers/hosts/site/jupyter-client.ts';
 import { timeCells } from './cells.ts';
 
 type Job = 'save' | 'open' | 'status' | 'commit' | 'unpack' | 'remove' | 'install' | 'sympy' | 'pandas' | 'list';

@@ -1,6 +1,6 @@
 /** File work with `--notebook-dir`, against plain JupyterLab on the same disk and a cluster with the default share. */
 import { chownSync, mkdtempDisposableSync } from 'node:fs';
-import { JupyterClient } from '../../test/hosts/site/jupyter-client.ts';
+import { JupyterClient } from '../../test/servers/hosts/site/jupyter-client.ts';
 import { median } from '../median.ts';
 import { spread, withCluster } from '../own-cluster.ts';
 import type { Row } from '../run.ts';

@@ -3,9 +3,9 @@ import { randomUUID } from 'node:crypto';
 import { mkdtempDisposableSync } from 'node:fs';
 import { join } from 'node:path';
 import { NodeRoot } from '../../test/contract/ports/real-node.ts';
-import { JupyterClient } from '../../test/hosts/site/jupyter-client.ts';
-import { closeInput, Namespace } from '../../test/hosts/site/namespace.ts';
-import { until } from '../../test/deadline.ts';
+import { JupyterClient } from '../../test/servers/hosts/site/jupyter-client.ts';
+import { closeInput, Namespace } from '../../test/servers/hosts/site/namespace.ts';
+import { until } from '../../test/support/deadline.ts';
 import { slowdown, timeJobs, type Samples } from './jobs.ts';
 
 export const timePlainJupyter = (): Promise<Samples> => withPlainJupyter(timeJobs);

@@ -6,7 +6,7 @@ import { volume } from '../../src/provision/bricks.ts';
 import { glusterLayout } from '../../src/targets/servers/parts/gluster/layout.ts';
 import { hostPaths } from '../../src/targets/servers/paths.ts';
 import { command } from '../../src/util/process.ts';
-import type { DeployedCluster } from '../../test/hosts/site/deployed-cluster.ts';
+import type { DeployedCluster } from '../../test/servers/hosts/site/deployed-cluster.ts';
 
 export interface Counters {
   /** Sent to the three bricks by the client of Jupyter's host. */

@@ -5,10 +5,10 @@
  */
 import { fromCallback, type AnyEventObject } from 'xstate';
 import { createEvent } from '../domain/events/catalog.ts';
-import { isSameRoute, type OpenRoute } from '../domain/jupyter-route.ts';
-import { settledLeader } from '../domain/leadership.ts';
-import type { ReachableNode } from '../domain/observations.ts';
-import { fencingDelayMs } from '../domain/right-to-serve.ts';
+import { isSameRoute, type OpenRoute } from '../domain/jupyter/jupyter-route.ts';
+import { settledLeader } from '../domain/etcd/leadership.ts';
+import type { ReachableNode } from '../domain/mesos/observations.ts';
+import { fencingDelayMs } from '../domain/jupyter/right-to-serve.ts';
 import type { Ports } from '../ports/ports.ts';
 import { effect } from './effect.ts';
 import type { Pause } from './etcd.actors.ts';

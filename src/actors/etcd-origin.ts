@@ -1,4 +1,4 @@
-import type { EtcdSeed } from '../domain/snapshots.ts';
+import type { EtcdSeed } from '../domain/etcd/snapshots.ts';
 
 export type SeedListener = (seed: EtcdSeed) => void;
 

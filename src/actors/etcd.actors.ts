@@ -1,10 +1,17 @@
 /** Actors that call the cluster etcd, which runs inside the containers. */
 import { RegentError } from '../domain/errors.ts';
-import { isSameLeadership, isSameStatuses, settledLeader, membersToPoll, type Leader, type MemberStatus } from '../domain/leadership.ts';
-import { isMajorityDead, type ConfirmedRecovery, type ListedMember, type RecoveryResult } from '../domain/membership.ts';
-import type { ReachableNode } from '../domain/observations.ts';
-import { whyConfirmationIsNeeded, type OnQuorumLoss } from '../domain/quorum-recovery.ts';
-import type { ServingLease } from '../domain/right-to-serve.ts';
+import {
+  isSameLeadership,
+  isSameStatuses,
+  settledLeader,
+  membersToPoll,
+  type Leader,
+  type MemberStatus,
+} from '../domain/etcd/leadership.ts';
+import { isMajorityDead, type ConfirmedRecovery, type ListedMember, type RecoveryResult } from '../domain/etcd/membership.ts';
+import type { ReachableNode } from '../domain/mesos/observations.ts';
+import { whyConfirmationIsNeeded, type OnQuorumLoss } from '../domain/etcd/quorum-recovery.ts';
+import type { ServingLease } from '../domain/jupyter/right-to-serve.ts';
 import type { EtcdCluster } from '../ports/etcd-cluster.ts';
 import type { NodeShell } from '../ports/node-shell.ts';
 import { effect } from './effect.ts';

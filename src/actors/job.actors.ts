@@ -4,7 +4,7 @@ import { fence } from '../domain/fence.ts';
 import type { Decision, Observation, RunReport } from '../domain/jobs/decide.ts';
 import { formatInstant } from '../domain/jobs/job.ts';
 import { Ledger } from '../domain/jobs/ledger.ts';
-import type { KernelHost } from '../domain/kernel-lease.ts';
+import type { KernelHost } from '../domain/jupyter/kernel-lease.ts';
 import type { JobStore, Poll } from '../ports/job-store.ts';
 import { effect } from './effect.ts';
 import type { Pause } from './etcd.actors.ts';

@@ -1,7 +1,7 @@
 /** The effects that concern kernels: the roster, and the evacuation of a container. */
-import type { Roster, VersionedRoster } from '../domain/kernel-lease.ts';
-import type { Kernel, SavedKernels } from '../domain/kernels.ts';
-import type { ReachableNode } from '../domain/observations.ts';
+import type { Roster, VersionedRoster } from '../domain/jupyter/kernel-lease.ts';
+import type { Kernel, SavedKernels } from '../domain/jupyter/kernels.ts';
+import type { ReachableNode } from '../domain/mesos/observations.ts';
 import type { ClusterStore } from '../ports/cluster-store.ts';
 import type { NodeShell } from '../ports/node-shell.ts';
 import { effect } from './effect.ts';

@@ -1,9 +1,9 @@
 /** Actors that call the Mesos scheduler API. */
 import { fromCallback, type AnyEventObject } from 'xstate';
 import { RegentError } from '../domain/errors.ts';
-import { isFrameworkGone, type SubscriptionCommand } from '../domain/observations.ts';
-import type { PlacementOffer } from '../domain/placement.ts';
-import { nodeTaskInfo, type NodeTask } from '../domain/task-info.ts';
+import { isFrameworkGone, type SubscriptionCommand } from '../domain/mesos/observations.ts';
+import type { PlacementOffer } from '../domain/mesos/placement.ts';
+import { nodeTaskInfo, type NodeTask } from '../domain/mesos/task-info.ts';
 import type { ClusterStore, LaunchIntent } from '../ports/cluster-store.ts';
 import type { MesosScheduler } from '../ports/mesos.ts';
 import { effect } from './effect.ts';

@@ -1,11 +1,17 @@
 /** Actors that run commands in the containers over SSH. */
 import { fromCallback, type AnyEventObject } from 'xstate';
 import { RegentError } from '../domain/errors.ts';
-import { etcdLimits } from '../domain/etcd-limits.ts';
-import type { Roster } from '../domain/kernel-lease.ts';
-import type { NameTable } from '../domain/naming.ts';
-import type { JupyterStopResult, JupyterFailure, JupyterProbeResult, ReachableNode, StorageProbeResult } from '../domain/observations.ts';
-import { currentSnapshotAgeMs, type Snapshot } from '../domain/snapshots.ts';
+import { etcdLimits } from '../domain/etcd/etcd-limits.ts';
+import type { Roster } from '../domain/jupyter/kernel-lease.ts';
+import type { NameTable } from '../domain/containers/naming.ts';
+import type {
+  JupyterStopResult,
+  JupyterFailure,
+  JupyterProbeResult,
+  ReachableNode,
+  StorageProbeResult,
+} from '../domain/mesos/observations.ts';
+import { currentSnapshotAgeMs, type Snapshot } from '../domain/etcd/snapshots.ts';
 import type { ClusterStore } from '../ports/cluster-store.ts';
 import type { EtcdCluster } from '../ports/etcd-cluster.ts';
 import type { NodeShell, Provisioned, ProvisionOptions, NodeCheckResult } from '../ports/node-shell.ts';

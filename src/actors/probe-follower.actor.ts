@@ -1,5 +1,5 @@
 /** Distinguishes a container that handed over the leadership from one that lost it through a failure. */
-import type { ReachableNode } from '../domain/observations.ts';
+import type { ReachableNode } from '../domain/mesos/observations.ts';
 import type { EtcdCluster } from '../ports/etcd-cluster.ts';
 import type { EarlyFence } from './early-fence.ts';
 import { effect } from './effect.ts';

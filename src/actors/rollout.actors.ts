@@ -1,6 +1,6 @@
 /** The effects of a rollout. */
-import type { ReachableNode } from '../domain/observations.ts';
-import type { Rollout } from '../domain/rollout.ts';
+import type { ReachableNode } from '../domain/mesos/observations.ts';
+import type { Rollout } from '../domain/changes/rollout.ts';
 import type { ClusterStore } from '../ports/cluster-store.ts';
 import type { NodeShell } from '../ports/node-shell.ts';
 import { effect } from './effect.ts';

@@ -1,5 +1,5 @@
 /** The leader watch needs a short timeout, but a follower that always misses it would be evicted as unresponsive. */
-import type { MemberStatus } from '../domain/leadership.ts';
+import type { MemberStatus } from '../domain/etcd/leadership.ts';
 import type { EtcdCluster, EtcdEndpoint } from '../ports/etcd-cluster.ts';
 
 const slowTimeoutMs = 3_000;

@@ -1,10 +1,10 @@
 /** Actors that read and write the daemon's state in the infra etcd. */
 import { fromCallback, type AnyEventObject } from 'xstate';
 import { createEvent } from '../domain/events/catalog.ts';
-import { closing, jupyterPort, opening, type JupyterRoute, type OpenRoute } from '../domain/jupyter-route.ts';
-import type { NameTable } from '../domain/naming.ts';
-import type { StoredCommands } from '../domain/operator-commands.ts';
-import type { ReachableNode } from '../domain/observations.ts';
+import { closing, jupyterPort, opening, type JupyterRoute, type OpenRoute } from '../domain/jupyter/jupyter-route.ts';
+import type { NameTable } from '../domain/containers/naming.ts';
+import type { StoredCommands } from '../domain/changes/operator-commands.ts';
+import type { ReachableNode } from '../domain/mesos/observations.ts';
 import type { ClusterStore, LaunchIntent, StoredCluster } from '../ports/cluster-store.ts';
 import { effect } from './effect.ts';
 

@@ -1,6 +1,6 @@
 import { RegentError } from '../domain/errors.ts';
-import { mostAdvanced, type MemberStatus } from '../domain/leadership.ts';
-import type { ReachableNode } from '../domain/observations.ts';
+import { mostAdvanced, type MemberStatus } from '../domain/etcd/leadership.ts';
+import type { ReachableNode } from '../domain/mesos/observations.ts';
 
 /** Chooses the member to recover from. A recovery that timed out continues in its container, and a second one would split the cluster. */
 export class SurvivorChoice {

@@ -10,7 +10,7 @@ import {
   unready,
   unreadyReasons,
   type Readiness,
-} from '../domain/readiness.ts';
+} from '../domain/monitoring/readiness.ts';
 import type { Settings } from '../domain/settings.ts';
 
 const timeoutMs = readinessTimeoutMs + 2_000;

@@ -1,9 +1,9 @@
-import { managementStates } from '../domain/disk-guard.ts';
-import type { ElectionTimes } from '../domain/election-times.ts';
-import type { Kernel, KernelWait } from '../domain/kernels.ts';
-import type { QuorumLoss } from '../domain/quorum-advice.ts';
-import type { EtcdRestore, Snapshot } from '../domain/snapshots.ts';
-import type { ClusterStatus, ContainerStatus, EventLogEntry } from '../domain/status.ts';
+import { managementStates } from '../domain/containers/disk-guard.ts';
+import type { ElectionTimes } from '../domain/etcd/election-times.ts';
+import type { Kernel, KernelWait } from '../domain/jupyter/kernels.ts';
+import type { QuorumLoss } from '../domain/etcd/quorum-advice.ts';
+import type { EtcdRestore, Snapshot } from '../domain/etcd/snapshots.ts';
+import type { ClusterStatus, ContainerStatus, EventLogEntry } from '../domain/monitoring/status.ts';
 import { backupStatus } from './routes/backups.ts';
 import { jobsStatus } from './routes/jobs.ts';
 import { appliedSchema, rolloutSchema } from './routes/rollout.ts';

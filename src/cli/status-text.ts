@@ -1,9 +1,9 @@
 /** `status` as text: health, URL, leader and problems first, details below. */
-import type { ContainerSettings } from '../domain/changes.ts';
-import { formatEventLogEntry } from '../domain/event-log.ts';
+import type { ContainerSettings } from '../domain/changes/changes.ts';
+import { formatEventLogEntry } from '../domain/events/event-log.ts';
 import { nameHints } from '../domain/hint.ts';
-import { adviceFor } from '../domain/quorum-advice.ts';
-import type { ClusterStatus, ContainerStatus } from '../domain/status.ts';
+import { adviceFor } from '../domain/etcd/quorum-advice.ts';
+import type { ClusterStatus, ContainerStatus } from '../domain/monitoring/status.ts';
 import { daysSince } from '../provision/image/age.ts';
 import { deploymentLines, hostTable } from '../targets/status/hosts-text.ts';
 import { describeKernelWait } from '../targets/operations/kernel-wait.ts';

@@ -1,4 +1,4 @@
-import type { ClusterStatus } from '../domain/status.ts';
+import type { ClusterStatus } from '../domain/monitoring/status.ts';
 import type { Node } from '../ports/node-shell.ts';
 import type { Scrape } from '../util/metrics-registry.ts';
 import type { Accounts } from './accounts.ts';

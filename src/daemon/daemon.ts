@@ -2,8 +2,8 @@
 import { infraEtcdFrom } from '../adapters/store/infra-etcd.ts';
 import { routeSignerOf } from '../adapters/store/route-key.ts';
 import { createEvent } from '../domain/events/catalog.ts';
-import { restoreEvents, type EtcdRestore } from '../domain/snapshots.ts';
-import type { ClusterStatus } from '../domain/status.ts';
+import { restoreEvents, type EtcdRestore } from '../domain/etcd/snapshots.ts';
+import type { ClusterStatus } from '../domain/monitoring/status.ts';
 import { Accounts } from './accounts.ts';
 import { openAdapters } from './adapters.ts';
 import { ApiServer } from './api-server.ts';

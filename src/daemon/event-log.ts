@@ -1,8 +1,8 @@
 /** Logs each event, keeps the recent ones for the status, and notifies subscribers. */
 import type { Logger } from 'pino';
-import { recordEvent } from '../domain/event-log.ts';
+import { recordEvent } from '../domain/events/event-log.ts';
 import { logEvent, type ReportEvent } from '../domain/events/catalog.ts';
-import type { EventLogEntry } from '../domain/status.ts';
+import type { EventLogEntry } from '../domain/monitoring/status.ts';
 
 export interface EventLog {
   readonly emit: ReportEvent;

@@ -1,6 +1,6 @@
 import { defaultSocketPath } from '../api/socket-path.ts';
 import { UsageError } from '../domain/errors.ts';
-import type { StoredCommands } from '../domain/operator-commands.ts';
+import type { StoredCommands } from '../domain/changes/operator-commands.ts';
 import type { Settings } from '../domain/settings.ts';
 
 type RequiredKey = 'infraEtcd' | 'keyFile' | 'mesos' | 'network' | 'image' | 'socket';

@@ -1,9 +1,9 @@
 /** Derives the status that the API reports from the statechart. */
 import type { AnyMachineSnapshot } from 'xstate';
-import { electionTimes } from '../domain/election-times.ts';
-import { quorumLossOf } from '../domain/quorum-advice.ts';
-import { starvationMessage } from '../domain/starvation.ts';
-import type { ClusterStatus } from '../domain/status.ts';
+import { electionTimes } from '../domain/etcd/election-times.ts';
+import { quorumLossOf } from '../domain/etcd/quorum-advice.ts';
+import { starvationMessage } from '../domain/etcd/starvation.ts';
+import type { ClusterStatus } from '../domain/monitoring/status.ts';
 import { statusesOf } from '../inspector/cluster-facts.ts';
 import { waitsOf } from '../inspector/waits.ts';
 import { version } from '../util/installation.ts';

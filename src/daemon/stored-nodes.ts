@@ -1,7 +1,7 @@
 /** The containers according to the store. Unlike the statechart's view, this is also current while the cluster is paused. */
 import { createClusterStore } from '../adapters/store/cluster-store.ts';
 import { infraEtcdFrom } from '../adapters/store/infra-etcd.ts';
-import { hostOf } from '../domain/jupyter-route.ts';
+import { hostOf } from '../domain/jupyter/jupyter-route.ts';
 import type { Node } from '../ports/node-shell.ts';
 import type { DaemonContext } from './context.ts';
 

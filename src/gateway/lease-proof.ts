@@ -1,7 +1,7 @@
 /** Requests the proof of the serving lease from Jupyter. The request carries no secret. */
 import { get } from 'node:http';
-import type { OpenRoute } from '../domain/jupyter-route.ts';
-import { leaseProofPath, leaseProofTimeoutMs, parseLeaseProof, type LeaseProof } from '../domain/lease-proof.ts';
+import type { OpenRoute } from '../domain/jupyter/jupyter-route.ts';
+import { leaseProofPath, leaseProofTimeoutMs, parseLeaseProof, type LeaseProof } from '../domain/jupyter/lease-proof.ts';
 
 const maxLength = 1_024;
 

@@ -15,9 +15,9 @@ import {
 } from 'node:http';
 import { createServer as createSecureServer, type Server as SecureServer } from 'node:https';
 import { Transform, type Duplex } from 'node:stream';
-import type { JupyterRoute, OpenRoute as Target } from '../domain/jupyter-route.ts';
-import { isProofFor } from '../domain/lease-proof.ts';
-import { readinessPath, unready, type Readiness } from '../domain/readiness.ts';
+import type { JupyterRoute, OpenRoute as Target } from '../domain/jupyter/jupyter-route.ts';
+import { isProofFor } from '../domain/jupyter/lease-proof.ts';
+import { readinessPath, unready, type Readiness } from '../domain/monitoring/readiness.ts';
 import type { TlsFiles, TlsPair } from '../util/tls-files.ts';
 import { crossOriginMessage, headersToBrowser, isForeign, isHandshake, isLogin, loginHeaders, withoutToken } from './browsers.ts';
 import { Connections, isBufferFull, type ConnectionLimits } from './connections.ts';

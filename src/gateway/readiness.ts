@@ -3,8 +3,8 @@
  * stops when its serving lease expires.
  */
 import { get } from 'node:http';
-import type { JupyterRoute } from '../domain/jupyter-route.ts';
-import { readinessOfJupyter, readinessPath, readinessTimeoutMs, unready, type Readiness } from '../domain/readiness.ts';
+import type { JupyterRoute } from '../domain/jupyter/jupyter-route.ts';
+import { readinessOfJupyter, readinessPath, readinessTimeoutMs, unready, type Readiness } from '../domain/monitoring/readiness.ts';
 import { sharedResult } from '../util/shared-result.ts';
 
 const maxAgeMs = 1_000;

@@ -1,10 +1,10 @@
 /**
- * Runs the state machine of src/domain/route-follower.ts against a real etcd and clock: executes its commands and feeds back the
+ * Runs the state machine of src/domain/jupyter/route-follower.ts against a real etcd and clock: executes its commands and feeds back the
  * results.
  */
 import type { KeyObject } from 'node:crypto';
 import type { BlockList } from 'node:net';
-import { parseRoute, parseGatewayReport, storedRouteKey, type JupyterRoute } from '../domain/jupyter-route.ts';
+import { parseRoute, parseGatewayReport, storedRouteKey, type JupyterRoute } from '../domain/jupyter/jupyter-route.ts';
 import {
   initialFollowerState,
   follow,
@@ -14,7 +14,7 @@ import {
   type FollowerCommand,
   type FollowerInput,
   type Following,
-} from '../domain/route-follower.ts';
+} from '../domain/jupyter/route-follower.ts';
 import { createEtcdJsonClient, type EtcdJsonClient, type EtcdServers } from '../adapters/clients/etcd-json.ts';
 import { readSigned } from '../protocols/signed-json.ts';
 import { errorMessageOf } from '../domain/errors.ts';

@@ -1,11 +1,11 @@
 /** Derives the cluster's facts from its statechart and child actors, for the Cluster view and `regent status`. */
-import type { ContainerReport } from '../domain/container-reports.ts';
-import { penaltyOf, agentAvoidedEvent, type LaunchFailuresByAgent } from '../domain/launch-failures.ts';
-import type { Leader, MemberStatus } from '../domain/leadership.ts';
-import { isMemberOf, type ListedMember } from '../domain/membership.ts';
-import { nameAt, nameOf, type NameTable } from '../domain/naming.ts';
-import type { StoredCommands } from '../domain/operator-commands.ts';
-import type { PlacementOffer } from '../domain/placement.ts';
+import type { ContainerReport } from '../domain/containers/container-reports.ts';
+import { penaltyOf, agentAvoidedEvent, type LaunchFailuresByAgent } from '../domain/mesos/launch-failures.ts';
+import type { Leader, MemberStatus } from '../domain/etcd/leadership.ts';
+import { isMemberOf, type ListedMember } from '../domain/etcd/membership.ts';
+import { nameAt, nameOf, type NameTable } from '../domain/containers/naming.ts';
+import type { StoredCommands } from '../domain/changes/operator-commands.ts';
+import type { PlacementOffer } from '../domain/mesos/placement.ts';
 import type { Clock } from '#inspector/clock.ts';
 import { withDisplayNames } from './display-names.ts';
 import type { AgentFacts, ClusterFacts, ContainerFacts, EtcdFacts, GatewayFacts } from './facts.ts';

@@ -3,9 +3,9 @@
  * follows the current leader or has the new hosts file. A dead leader thus stays NAME-0 in every later line, although the table already
  * reserves another hostname for its replacement.
  */
-import { containerLabel, type HostnamesByTask } from '../domain/container-labels.ts';
-import { parseHostsTable } from '../domain/hosts-table.ts';
-import { nameAt } from '../domain/naming.ts';
+import { containerLabel, type HostnamesByTask } from '../domain/containers/container-labels.ts';
+import { parseHostsTable } from '../domain/containers/hosts-table.ts';
+import { nameAt } from '../domain/containers/naming.ts';
 import type { ClusterFacts, ContainerFacts } from './facts.ts';
 
 /** How many replaced containers keep their hostnames, for the log lines that still mention them. */

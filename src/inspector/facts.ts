@@ -1,7 +1,7 @@
 import type { StateWords } from '#inspector/state-words.ts';
 import type { Millis, SessionId } from '#inspector/feed-format.ts';
-import type { HostnamesByTask } from '../domain/container-labels.ts';
-import type { Failover } from '../domain/failovers.ts';
+import type { HostnamesByTask } from '../domain/containers/container-labels.ts';
+import type { Failover } from '../domain/monitoring/failovers.ts';
 
 /** Casts the untyped facts of a feed that Regent produced. */
 export function clusterIn({ facts }: { readonly facts: object | null }): ClusterFacts | null {

@@ -5,8 +5,8 @@
  */
 import { assign, stopChild } from 'xstate';
 import { createEvent } from '../domain/events/catalog.ts';
-import type { JupyterRoute } from '../domain/jupyter-route.ts';
-import { sizes } from '../domain/operator-commands.ts';
+import type { JupyterRoute } from '../domain/jupyter/jupyter-route.ts';
+import { sizes } from '../domain/changes/operator-commands.ts';
 import { agents } from './cluster/agents.region.ts';
 import { chart, exitOnFailure } from './cluster/chart.ts';
 import { initialContext, containerId, isFormed, sizeOf, takeOver } from './cluster/context.ts';

@@ -4,8 +4,8 @@
  */
 import { assign, enqueueActions, or, sendParent, setup } from 'xstate';
 import { createEvent, type RegentEvent } from '../domain/events/catalog.ts';
-import { labelOf, type Kernel, type SavedKernels } from '../domain/kernels.ts';
-import type { ReachableNode } from '../domain/observations.ts';
+import { labelOf, type Kernel, type SavedKernels } from '../domain/jupyter/kernels.ts';
+import type { ReachableNode } from '../domain/mesos/observations.ts';
 import { delaysOf } from './delays.ts';
 import type { EvacuationToCluster } from './events.ts';
 import { limits } from './limits.ts';

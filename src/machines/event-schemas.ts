@@ -4,8 +4,8 @@
  * inspector cannot send them.
  */
 import { removalCauses } from '../domain/events/container.ts';
-import { kernelPlacements } from '../domain/kernels.ts';
-import type { SubscriptionCommand, SubscriptionEvent } from '../domain/observations.ts';
+import { kernelPlacements } from '../domain/jupyter/kernels.ts';
+import type { SubscriptionCommand, SubscriptionEvent } from '../domain/mesos/observations.ts';
 import type { ClusterEvent } from './cluster/context.ts';
 import type {
   ClusterToContainer,

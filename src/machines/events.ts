@@ -1,15 +1,15 @@
-import type { ContainerReport } from '../domain/container-reports.ts';
+import type { ContainerReport } from '../domain/containers/container-reports.ts';
 import type { RemovalCause } from '../domain/events/container.ts';
-import type { Roster } from '../domain/kernel-lease.ts';
-import type { Kernel } from '../domain/kernels.ts';
-import type { ReachableNode, TaskStatusUpdate } from '../domain/observations.ts';
-import type { InverseOffer, PlacementOffer } from '../domain/placement.ts';
-import type { Leader } from '../domain/leadership.ts';
-import type { ListedMember, SparedMember, WantedMember } from '../domain/membership.ts';
-import type { SnapshotCommand } from '../domain/operator-commands.ts';
-import type { ContainerSpec } from '../domain/container-spec.ts';
-import type { Rollout, RolloutView } from '../domain/rollout.ts';
-import type { Snapshot } from '../domain/snapshots.ts';
+import type { Roster } from '../domain/jupyter/kernel-lease.ts';
+import type { Kernel } from '../domain/jupyter/kernels.ts';
+import type { ReachableNode, TaskStatusUpdate } from '../domain/mesos/observations.ts';
+import type { InverseOffer, PlacementOffer } from '../domain/mesos/placement.ts';
+import type { Leader } from '../domain/etcd/leadership.ts';
+import type { ListedMember, SparedMember, WantedMember } from '../domain/etcd/membership.ts';
+import type { SnapshotCommand } from '../domain/changes/operator-commands.ts';
+import type { ContainerSpec } from '../domain/containers/container-spec.ts';
+import type { Rollout, RolloutView } from '../domain/changes/rollout.ts';
+import type { Snapshot } from '../domain/etcd/snapshots.ts';
 
 /** An entry for the event log, which the root emits. Statecharts send a full `Reported`; the inspector's control may send only text. */
 type Decided = { type: 'decision'; sentence: string };

@@ -9,7 +9,7 @@ import { decide, type Answer, type Decision, type Observation } from '../domain/
 import { isActive } from '../domain/jobs/job.ts';
 import type { Ledger } from '../domain/jobs/ledger.ts';
 import type { JobRequest } from '../domain/jobs/requests.ts';
-import type { KernelHost, Roster } from '../domain/kernel-lease.ts';
+import type { KernelHost, Roster } from '../domain/jupyter/kernel-lease.ts';
 import { delaysOf } from './delays.ts';
 import type { ClusterToJobs } from './events.ts';
 import { jobsLabels as labels, type StateMeta } from './labels.ts';

@@ -10,12 +10,12 @@ import {
   unresponsiveLeader,
   type Leader,
   type MemberStatus,
-} from '../domain/leadership.ts';
+} from '../domain/etcd/leadership.ts';
 import { delaysOf } from './delays.ts';
 import { limits } from './limits.ts';
 import { required, withEvent } from './params.ts';
 import { promiseSlot } from './slots.ts';
-import type { ReachableNode } from '../domain/observations.ts';
+import type { ReachableNode } from '../domain/mesos/observations.ts';
 import type { ClusterToWatch, WatchToCluster } from './events.ts';
 import { leaderWatchLabels as labels, type StateMeta } from './labels.ts';
 

@@ -1,4 +1,4 @@
-import { fencingDelayMs } from '../domain/right-to-serve.ts';
+import { fencingDelayMs } from '../domain/jupyter/right-to-serve.ts';
 
 /** The timeouts, intervals and retry counts of all statecharts. The unit is in the name; a name without one is a count. */
 export const limits = {

@@ -13,14 +13,14 @@ import {
   type MembershipStep,
   type SparedMember,
   type WantedMember,
-} from '../domain/membership.ts';
+} from '../domain/etcd/membership.ts';
 import { delaysOf } from './delays.ts';
 import { limits } from './limits.ts';
 import { required, withEvent, type EventOf } from './params.ts';
 import { reported } from './report.ts';
 import { promiseSlot, reasonOf } from './slots.ts';
 import { membershipLabels as labels, type StateMeta } from './labels.ts';
-import type { ReachableNode } from '../domain/observations.ts';
+import type { ReachableNode } from '../domain/mesos/observations.ts';
 import type { ClusterToMembership, MembershipToCluster } from './events.ts';
 
 export interface MembershipInput {

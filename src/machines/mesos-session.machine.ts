@@ -9,7 +9,7 @@ import { limits } from './limits.ts';
 import { withEvent } from './params.ts';
 import { callbackSlot } from './slots.ts';
 import { sessionLabels as labels, type StateMeta } from './labels.ts';
-import { isFrameworkGone, type SubscriptionCommand, type SubscriptionEvent } from '../domain/observations.ts';
+import { isFrameworkGone, type SubscriptionCommand, type SubscriptionEvent } from '../domain/mesos/observations.ts';
 import type { SessionToCluster } from './events.ts';
 
 export interface MesosSessionInput {

@@ -3,7 +3,7 @@
  * external changes. It reports an unresponsive container, and the cluster chart decides whether to replace it.
  */
 import { assign, raise, sendParent, setup } from 'xstate';
-import type { ReachableNode } from '../domain/observations.ts';
+import type { ReachableNode } from '../domain/mesos/observations.ts';
 import type { NodeCheckResult } from '../ports/node-shell.ts';
 import { delaysOf, retryState } from './delays.ts';
 import type { ContainerToNodeWatch, NodeWatchToContainer } from './events.ts';

@@ -4,7 +4,7 @@
  * maintenance region stops it, so a rollout never overlaps with a drain or a scale-down.
  */
 import { not } from 'xstate';
-import { isAdvancing, type RolloutStep } from '../domain/rollout.ts';
+import { isAdvancing, type RolloutStep } from '../domain/changes/rollout.ts';
 import { retryState } from './delays.ts';
 import { limits } from './limits.ts';
 import { required, withEvent } from './params.ts';

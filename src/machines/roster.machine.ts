@@ -4,8 +4,8 @@
  */
 import { assign, enqueueActions, setup } from 'xstate';
 import { createEvent } from '../domain/events/catalog.ts';
-import type { Roster } from '../domain/kernel-lease.ts';
-import type { ReachableNode } from '../domain/observations.ts';
+import type { Roster } from '../domain/jupyter/kernel-lease.ts';
+import type { ReachableNode } from '../domain/mesos/observations.ts';
 import { delaysOf, retryState } from './delays.ts';
 import type { ClusterToRoster } from './events.ts';
 import { required, withEvent } from './params.ts';

@@ -4,9 +4,9 @@
  */
 import { assign, not, sendParent, setup } from 'xstate';
 import { createEvent, type RegentEvent } from '../domain/events/catalog.ts';
-import type { ReachableNode } from '../domain/observations.ts';
-import type { SnapshotCommand } from '../domain/operator-commands.ts';
-import type { Snapshot } from '../domain/snapshots.ts';
+import type { ReachableNode } from '../domain/mesos/observations.ts';
+import type { SnapshotCommand } from '../domain/changes/operator-commands.ts';
+import type { Snapshot } from '../domain/etcd/snapshots.ts';
 import { delaysOf, retryState } from './delays.ts';
 import type { ClusterToSnapshots, SnapshotsToCluster } from './events.ts';
 import { limits } from './limits.ts';

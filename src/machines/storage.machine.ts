@@ -3,7 +3,7 @@ import { assign, sendParent, setup } from 'xstate';
 import { delaysOf } from './delays.ts';
 import { required } from './params.ts';
 import { promiseSlot, reasonOf } from './slots.ts';
-import type { ReachableNode, StorageProbeResult } from '../domain/observations.ts';
+import type { ReachableNode, StorageProbeResult } from '../domain/mesos/observations.ts';
 import type { ClusterToStorage, StorageToCluster } from './events.ts';
 import { storageLabels as labels, type StateMeta } from './labels.ts';
 

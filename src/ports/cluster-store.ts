@@ -1,8 +1,8 @@
-import type { JupyterRoute, GatewayReport } from '../domain/jupyter-route.ts';
-import type { NameTable } from '../domain/naming.ts';
-import type { StoredCommands } from '../domain/operator-commands.ts';
-import type { ContainerSpec } from '../domain/container-spec.ts';
-import type { Rollout } from '../domain/rollout.ts';
+import type { JupyterRoute, GatewayReport } from '../domain/jupyter/jupyter-route.ts';
+import type { NameTable } from '../domain/containers/naming.ts';
+import type { StoredCommands } from '../domain/changes/operator-commands.ts';
+import type { ContainerSpec } from '../domain/containers/container-spec.ts';
+import type { Rollout } from '../domain/changes/rollout.ts';
 
 /** A launch, recorded before it is sent to Mesos, so that a later daemon can reconcile the task instead of launching it again. */
 export interface LaunchIntent {

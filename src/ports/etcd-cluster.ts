@@ -1,6 +1,6 @@
-import type { Leader, MemberStatus } from '../domain/leadership.ts';
-import type { ListedMember } from '../domain/membership.ts';
-import type { ServingLease } from '../domain/right-to-serve.ts';
+import type { Leader, MemberStatus } from '../domain/etcd/leadership.ts';
+import type { ListedMember } from '../domain/etcd/membership.ts';
+import type { ServingLease } from '../domain/jupyter/right-to-serve.ts';
 
 /** The address of a container's etcd. */
 export interface EtcdEndpoint {

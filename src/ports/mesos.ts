@@ -1,4 +1,4 @@
-import type { SubscriptionCommand, SubscriptionEvent } from '../domain/observations.ts';
+import type { SubscriptionCommand, SubscriptionEvent } from '../domain/mesos/observations.ts';
 
 /** Mesos' TaskInfo message, in its JSON form. */
 export type TaskInfo = { readonly [field: string]: unknown };

@@ -1,9 +1,9 @@
-import type { EtcdLimits } from '../domain/etcd-limits.ts';
-import type { VersionedRoster } from '../domain/kernel-lease.ts';
-import type { Kernel, SavedKernels } from '../domain/kernels.ts';
-import type { EtcdUsage } from '../domain/quorum-recovery.ts';
-import type { EtcdSeed, Snapshot } from '../domain/snapshots.ts';
-import type { JupyterFailure, JupyterProbeResult } from '../domain/observations.ts';
+import type { EtcdLimits } from '../domain/etcd/etcd-limits.ts';
+import type { VersionedRoster } from '../domain/jupyter/kernel-lease.ts';
+import type { Kernel, SavedKernels } from '../domain/jupyter/kernels.ts';
+import type { EtcdUsage } from '../domain/etcd/quorum-recovery.ts';
+import type { EtcdSeed, Snapshot } from '../domain/etcd/snapshots.ts';
+import type { JupyterFailure, JupyterProbeResult } from '../domain/mesos/observations.ts';
 
 /** A running container that the daemon connects to over SSH. */
 export interface Node {

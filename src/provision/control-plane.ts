@@ -4,7 +4,7 @@ import type { ControlPlane } from '../adapters/calico/isolation.ts';
 import { readMesosAccess } from '../adapters/mesos/access.ts';
 import { agentsOf } from '../adapters/mesos/operator.ts';
 import { requiresLogin } from '../adapters/mesos-containerizer/agent.ts';
-import { parseMasters } from '../domain/masters.ts';
+import { parseMasters } from '../domain/mesos/masters.ts';
 import type { Settings } from '../domain/settings.ts';
 import { mesosAgentPort } from './mesos.ts';
 

@@ -1,5 +1,5 @@
 import { accessOf, endpointsOf, type EtcdServers } from '../adapters/calico/datastore.ts';
-import { gatewayMetricsFlags } from '../domain/metrics-ports.ts';
+import { gatewayMetricsFlags } from '../domain/monitoring/metrics-ports.ts';
 import type { Settings } from '../domain/settings.ts';
 import { flags, regentProgram, type Program, type Runtime } from './program.ts';
 

@@ -1,11 +1,11 @@
 /** Simulated containers, each with sshd, etcd and Jupyter, and the `NodeShell` port through which a daemon reaches them. */
 import { RegentError, errorMessageOf } from '../domain/errors.ts';
-import { isNewerVersion, type RosterVersion, type VersionedRoster } from '../domain/kernel-lease.ts';
-import type { Kernel } from '../domain/kernels.ts';
-import type { LeaseProof } from '../domain/lease-proof.ts';
-import { servingLeasePollMs, servingLeaseMs, servesUntilMs } from '../domain/right-to-serve.ts';
-import type { Snapshot } from '../domain/snapshots.ts';
-import { isOtherTask } from '../domain/task-id.ts';
+import { isNewerVersion, type RosterVersion, type VersionedRoster } from '../domain/jupyter/kernel-lease.ts';
+import type { Kernel } from '../domain/jupyter/kernels.ts';
+import type { LeaseProof } from '../domain/jupyter/lease-proof.ts';
+import { servingLeasePollMs, servingLeaseMs, servesUntilMs } from '../domain/jupyter/right-to-serve.ts';
+import type { Snapshot } from '../domain/etcd/snapshots.ts';
+import { isOtherTask } from '../domain/mesos/task-id.ts';
 import type { Node, NodeEvent, NodeShell } from '../ports/node-shell.ts';
 import type { Log, SimEtcd } from './etcd.ts';
 import { defectOf } from './images.ts';

@@ -2,9 +2,9 @@
  * The convergence checks, which must pass once faults have stopped: C1 containers, C2 addresses, C3 etcd, C4 hostnames, C5 logins, C6
  * storage, C7 Jupyter and C8 gateway. No task, member, address, intent, offer, connection or file may leak.
  */
-import { parseHostsTable } from '../domain/hosts-table.ts';
-import { peerUrlOf } from '../domain/membership.ts';
-import { nameAt } from '../domain/naming.ts';
+import { parseHostsTable } from '../domain/containers/hosts-table.ts';
+import { peerUrlOf } from '../domain/etcd/membership.ts';
+import { nameAt } from '../domain/containers/naming.ts';
 import { clusterOf } from './place-names.ts';
 import { unfinishedRollout } from './rollouts.ts';
 import type { SimWorld } from './world.ts';

@@ -2,9 +2,9 @@
 import { createActor, type Actor, type EventFromLogic, type InspectionEvent } from 'xstate';
 import { composeCluster } from '../composition.ts';
 import { createEvent, type RegentEvent } from '../domain/events/catalog.ts';
-import type { KernelPlacement } from '../domain/kernels.ts';
-import type { OnQuorumLoss } from '../domain/quorum-recovery.ts';
-import type { ContainerSpec } from '../domain/container-spec.ts';
+import type { KernelPlacement } from '../domain/jupyter/kernels.ts';
+import type { OnQuorumLoss } from '../domain/etcd/quorum-recovery.ts';
+import type { ContainerSpec } from '../domain/containers/container-spec.ts';
 import type { JobStore } from '../ports/job-store.ts';
 import type { Ports } from '../ports/ports.ts';
 import type { Network, Place } from './network.ts';

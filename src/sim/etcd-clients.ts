@@ -2,8 +2,8 @@
  * Simulated clients of the cluster etcd. They read, write and compare-and-swap shared keys through random members. The checker verifies
  * that their history is linearizable and that no acknowledged write is lost.
  */
-import type { Operation, Value } from '../domain/linearizability.ts';
-import { RegisterHistories } from '../domain/register-histories.ts';
+import type { Operation, Value } from '../domain/etcd/linearizability.ts';
+import { RegisterHistories } from '../domain/etcd/register-histories.ts';
 import type { SimContainers } from './containers.ts';
 import type { SimEtcd } from './etcd.ts';
 import type { Network, Place } from './network.ts';

@@ -6,9 +6,9 @@
  * entries produce, not the entries.
  */
 import { RegentError } from '../domain/errors.ts';
-import type { MemberStatus } from '../domain/leadership.ts';
-import { peerUrlOf, quorum, type ListedMember } from '../domain/membership.ts';
-import type { ServingLease } from '../domain/right-to-serve.ts';
+import type { MemberStatus } from '../domain/etcd/leadership.ts';
+import { peerUrlOf, quorum, type ListedMember } from '../domain/etcd/membership.ts';
+import type { ServingLease } from '../domain/jupyter/right-to-serve.ts';
 import type { EtcdCluster, EtcdEndpoint } from '../ports/etcd-cluster.ts';
 import type { EtcdStart } from '../ports/node-shell.ts';
 import { clusterOf } from './place-names.ts';

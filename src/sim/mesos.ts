@@ -2,7 +2,7 @@
  * A simulated Mesos master with failover, agent loss, tasks and reconciliation (Mesos documentation, "Scheduler HTTP API",
  * "Reconciliation", "High availability framework guide"). Offers, status updates and event streams are in `mesos/`.
  */
-import type { SubscriptionCommand, TaskPhase } from '../domain/observations.ts';
+import type { SubscriptionCommand, TaskPhase } from '../domain/mesos/observations.ts';
 import type { MesosScheduler, TaskInfo } from '../ports/mesos.ts';
 import type { SimContainers } from './containers.ts';
 import { defectOf } from './images.ts';

@@ -1,7 +1,7 @@
 /** A simulated operator who follows the advice that `status` prints after a quorum loss, and never restarts a daemon. */
-import type { MemberStatus } from '../domain/leadership.ts';
-import { quorum } from '../domain/membership.ts';
-import { adviceFor, quorumLossOf } from '../domain/quorum-advice.ts';
+import type { MemberStatus } from '../domain/etcd/leadership.ts';
+import { quorum } from '../domain/etcd/membership.ts';
+import { adviceFor, quorumLossOf } from '../domain/etcd/quorum-advice.ts';
 import { stopTasksOn, tasksOn } from './faults/hosts.ts';
 import { quiet } from './virtual-clock.ts';
 import type { SimWorld } from './world.ts';

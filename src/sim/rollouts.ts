@@ -1,7 +1,7 @@
 /** Starts simulated rollouts, and checks them against what really runs. */
 import type { AnyMachineSnapshot } from 'xstate';
-import { describeSpec, isSameSpec, type ContainerSpec } from '../domain/container-spec.ts';
-import { isActive, settledSpec } from '../domain/rollout.ts';
+import { describeSpec, isSameSpec, type ContainerSpec } from '../domain/containers/container-spec.ts';
+import { isActive, settledSpec } from '../domain/changes/rollout.ts';
 import { initialSpec } from './daemons.ts';
 import { defectOf } from './images.ts';
 import type { SimWorld } from './world.ts';

@@ -1,8 +1,8 @@
 /** The safety invariants, checked at each effect or after every event. */
 import { type RegentEvent } from '../domain/events/catalog.ts';
-import { parseHostsTable } from '../domain/hosts-table.ts';
-import { quorum } from '../domain/membership.ts';
-import { nameAt } from '../domain/naming.ts';
+import { parseHostsTable } from '../domain/containers/hosts-table.ts';
+import { quorum } from '../domain/etcd/membership.ts';
+import { nameAt } from '../domain/containers/naming.ts';
 import type { SimContainer } from './containers.ts';
 import type { ClusterRules } from './infrastructure.ts';
 import type { SimTask } from './mesos.ts';

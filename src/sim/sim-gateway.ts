@@ -1,5 +1,5 @@
 /** A simulated gateway. It runs the production `follow` logic against the simulated store, on a clock that may drift. */
-import { initialRoute, parseRoute, type JupyterRoute } from '../domain/jupyter-route.ts';
+import { initialRoute, parseRoute, type JupyterRoute } from '../domain/jupyter/jupyter-route.ts';
 import {
   initialFollowerState,
   follow,
@@ -9,8 +9,8 @@ import {
   type FollowerCommand,
   type FollowerInput,
   type Following,
-} from '../domain/route-follower.ts';
-import { isProofFor, leaseProofTimeoutMs, type LeaseProof } from '../domain/lease-proof.ts';
+} from '../domain/jupyter/route-follower.ts';
+import { isProofFor, leaseProofTimeoutMs, type LeaseProof } from '../domain/jupyter/lease-proof.ts';
 import type { SimContainers } from './containers.ts';
 import type { Network, Place, PlaceClock } from './network.ts';
 import { gatewayLeaseMs, storePlace, type SimStore } from './store.ts';

@@ -1,9 +1,16 @@
 /** The simulated infra etcd: the daemon's state and lease, and the gateways' reports and leases. */
 import { RegentError } from '../domain/errors.ts';
-import { closing, isClosureConfirmed, mayReplace, initialRoute, type JupyterRoute, type GatewayReport } from '../domain/jupyter-route.ts';
-import type { NameTable } from '../domain/naming.ts';
-import { defaultCommands, type StoredCommands } from '../domain/operator-commands.ts';
-import type { Rollout } from '../domain/rollout.ts';
+import {
+  closing,
+  isClosureConfirmed,
+  mayReplace,
+  initialRoute,
+  type JupyterRoute,
+  type GatewayReport,
+} from '../domain/jupyter/jupyter-route.ts';
+import type { NameTable } from '../domain/containers/naming.ts';
+import { defaultCommands, type StoredCommands } from '../domain/changes/operator-commands.ts';
+import type { Rollout } from '../domain/changes/rollout.ts';
 import type { ClusterStore, LaunchIntent } from '../ports/cluster-store.ts';
 import type { Network, Place } from './network.ts';
 import type { VirtualClock } from './virtual-clock.ts';

@@ -5,10 +5,10 @@
 import type { InspectionEvent } from 'xstate';
 import type { composeCluster } from '../composition.ts';
 import { type EventCode, type RegentEvent } from '../domain/events/catalog.ts';
-import type { KernelPlacement } from '../domain/kernels.ts';
-import { quorum } from '../domain/membership.ts';
-import { defaultCommands, type StoredCommands } from '../domain/operator-commands.ts';
-import type { OnQuorumLoss } from '../domain/quorum-recovery.ts';
+import type { KernelPlacement } from '../domain/jupyter/kernels.ts';
+import { quorum } from '../domain/etcd/membership.ts';
+import { defaultCommands, type StoredCommands } from '../domain/changes/operator-commands.ts';
+import type { OnQuorumLoss } from '../domain/etcd/quorum-recovery.ts';
 import type { SimContainers } from './containers.ts';
 import { SimDaemons, type ClusterActor } from './daemons.ts';
 import type { SimEtcd, Truth } from './etcd.ts';

@@ -2,7 +2,7 @@
 import type { ContainerEngine, ExecResult } from '../ports/container-engine.ts';
 import type { EtcdCluster, EtcdEndpoint } from '../ports/etcd-cluster.ts';
 import type { GatewayClient } from '../adapters/gateway-client.ts';
-import type { PartState } from '../domain/part-state.ts';
+import type { PartState } from '../domain/monitoring/part-state.ts';
 import { errorMessageOf } from '../domain/errors.ts';
 import type { CalicoEndpoint } from '../adapters/calico/datastore.ts';
 import type { OperatorTask } from '../adapters/mesos/operator.ts';

@@ -1,10 +1,10 @@
 /** The acceptance conditions C1–C9. Each inspects the running cluster and counts its probes. */
 import { isWithin } from '../util/ipv4.ts';
 import { RegentError, errorMessageOf } from '../domain/errors.ts';
-import { settledLeader } from '../domain/leadership.ts';
-import { parseHostsTable } from '../domain/hosts-table.ts';
-import { jupyterPort } from '../domain/jupyter-route.ts';
-import { nameAt } from '../domain/naming.ts';
+import { settledLeader } from '../domain/etcd/leadership.ts';
+import { parseHostsTable } from '../domain/containers/hosts-table.ts';
+import { jupyterPort } from '../domain/jupyter/jupyter-route.ts';
+import { nameAt } from '../domain/containers/naming.ts';
 import { shellQuote } from '../util/shell.ts';
 import { probeIsolation } from './isolation-probe.ts';
 import { probeJupyter } from './jupyter-probe.ts';

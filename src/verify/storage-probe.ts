@@ -1,8 +1,8 @@
 /** C6: every container reads what any other wrote or overwrote, and every brick is online. */
 import { randomUUID } from 'node:crypto';
 import { dirname } from 'node:path';
-import { describeOffline } from '../domain/part-state.ts';
-import { notebookDirMountPoint } from '../domain/task-info.ts';
+import { describeOffline } from '../domain/monitoring/part-state.ts';
+import { notebookDirMountPoint } from '../domain/mesos/task-info.ts';
 import type { Probes } from './probes.ts';
 import { shortId, execIn, exitReason, type Snapshot, type ClusterView } from './cluster-view.ts';
 

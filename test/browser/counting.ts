@@ -1,7 +1,7 @@
 /** A notebook in JupyterLab whose cell counts while the test injects faults. */
 import assert from 'node:assert/strict';
 import type { Locator, Page } from 'playwright-core';
-import { until } from '../deadline.ts';
+import { until } from '../support/deadline.ts';
 
 const last = 600;
 const timeoutMs = 120_000;

@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import type { Browser } from 'playwright-core';
-import { slowTest } from '../extent.ts';
+import { slowTest } from '../support/extent.ts';
 import { SimInspector } from './sim-inspector.ts';
 import { handleOf, openBrowser, Visitor } from './visitor.ts';
 

@@ -6,7 +6,7 @@ import type { Browser } from 'playwright-core';
 import { assign, createActor, createMachine, enqueueActions, fromPromise, setup } from 'xstate';
 import { installFixture } from '../fixtures/install.ts';
 import { startXState4 } from '../fixtures/xstate4.ts';
-import { until } from '../deadline.ts';
+import { until } from '../support/deadline.ts';
 import { SimInspector } from './sim-inspector.ts';
 import { openBrowser, Visitor } from './visitor.ts';
 

@@ -3,9 +3,9 @@ import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import axe from 'axe-core';
 import type { Browser } from 'playwright-core';
-import type { Failover } from '../../src/domain/failovers.ts';
-import { until } from '../deadline.ts';
-import { RecordedSite } from '../sim/recorded-site.ts';
+import type { Failover } from '../../src/domain/monitoring/failovers.ts';
+import { until } from '../support/deadline.ts';
+import { RecordedSite } from '../model/sim/recorded-site.ts';
 import { replayIncident } from './replay-incident.ts';
 import { openBrowser, Visitor } from './visitor.ts';
 

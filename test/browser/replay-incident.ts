@@ -1,7 +1,7 @@
 /** What an operator does with a stored incident. */
 import assert from 'node:assert/strict';
-import type { Failover } from '../../src/domain/failovers.ts';
-import { assertPhasesAddUp } from '../phases.ts';
+import type { Failover } from '../../src/domain/monitoring/failovers.ts';
+import { assertPhasesAddUp } from '../support/phases.ts';
 import { handleOf, type Visitor } from './visitor.ts';
 
 const placeOf = ({ page }: Visitor): URLSearchParams => new URLSearchParams(new URL(page.url()).hash.slice(1));

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import type { Locator, Page } from 'playwright-core';
-import { until } from '../deadline.ts';
+import { until } from '../support/deadline.ts';
 import type { Visitor } from './visitor.ts';
 
 const timeoutMs = 120_000;

@@ -4,7 +4,7 @@ import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import type { Browser } from 'playwright-core';
-import { until } from '../deadline.ts';
+import { until } from '../support/deadline.ts';
 import { pageFolder, SimInspector } from './sim-inspector.ts';
 import { handleOf, openBrowser, Visitor } from './visitor.ts';
 

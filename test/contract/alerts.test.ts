@@ -5,7 +5,7 @@ import { mkdtempDisposableSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { rules, rulesFile, serverRules } from '../alert-rules.ts';
+import { rules, rulesFile, serverRules } from '../support/alert-rules.ts';
 
 interface Case {
   /** One sample per minute. The cluster `bad` must alert; the others come close and must not. */

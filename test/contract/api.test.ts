@@ -18,9 +18,9 @@ import { issueCredentials, openSshTunnel, revokeCredentials } from '../../src/ap
 import { readLog } from '../../src/api/routes/diagnostics.ts';
 import { cacheDirectory } from '../../src/provision/image/image.ts';
 import { tryCommand } from '../../src/util/process.ts';
-import { checkedRequest, descriptionText } from '../api/conformance.ts';
-import { assertRefused, freeAddress, main, regent, start, tryRegent, type Background } from '../api/processes.ts';
-import { until } from '../deadline.ts';
+import { checkedRequest, descriptionText } from '../support/api/conformance.ts';
+import { assertRefused, freeAddress, main, regent, start, tryRegent, type Background } from '../support/api/processes.ts';
+import { until } from '../support/deadline.ts';
 
 const name = `api${process.pid.toString(36)}`;
 const folder = mkdtempSync(join(tmpdir(), 'regent-api-'));

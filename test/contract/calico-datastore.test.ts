@@ -6,8 +6,8 @@ import { collectCalico } from '../../src/adapters/calico/collector.ts';
 import { reconcileIsolation } from '../../src/adapters/calico/isolation.ts';
 import { startCalicoRepair } from '../../src/adapters/calico/repair.ts';
 import { createEvent, type RegentEvent } from '../../src/domain/events/catalog.ts';
-import { until } from '../deadline.ts';
-import { canRun, sh } from '../rig/felix/agents.ts';
+import { until } from '../support/deadline.ts';
+import { canRun, sh } from '../cluster/rig/felix/agents.ts';
 import { assign, emptyBlock, stringifyExact } from '../../src/protocols/calico/ipam.ts';
 import { Replay } from './calico/replay.ts';
 

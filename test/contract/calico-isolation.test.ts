@@ -10,8 +10,8 @@ import { createEvent, type RegentEvent } from '../../src/domain/events/catalog.t
 import { readSettings } from '../../src/domain/settings.ts';
 import { endpointName, resourceKey, resourcesOf, type Resource } from '../../src/protocols/calico/resources.ts';
 import { controlPlaneOf } from '../../src/provision/control-plane.ts';
-import { until } from '../deadline.ts';
-import { canRun, sh } from '../rig/felix/agents.ts';
+import { until } from '../support/deadline.ts';
+import { canRun, sh } from '../cluster/rig/felix/agents.ts';
 import { Replay } from './calico/replay.ts';
 
 const service = { address: '10.50.0.1', port: 7_901, of: 'a service' };

@@ -1,4 +1,4 @@
-/** The brick cleanup against concurrent changes, on plain folders. test/rig/brick-crash.test.ts runs it on a real volume. */
+/** The brick cleanup against concurrent changes, on plain folders. test/cluster/rig/brick-crash.test.ts runs it on a real volume. */
 import assert from 'node:assert/strict';
 import { mkdtempDisposableSync } from 'node:fs';
 import { tmpdir } from 'node:os';

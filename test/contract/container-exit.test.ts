@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { after, describe, test } from 'node:test';
 import { attempt } from '../../src/util/attempt.ts';
-import { until } from '../deadline.ts';
+import { until } from '../support/deadline.ts';
 import { isInNamespace, rerunInNamespace } from './namespace.ts';
 import { noNode, NodeRoot } from './ports/real-node.ts';
 

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { command } from '../../src/util/process.ts';
-import { skipUnless } from '../prerequisites.ts';
+import { skipUnless } from '../support/prerequisites.ts';
 
 const dataplane = join(import.meta.dirname, '../../src/embedded/calico/cni/dataplane.ts');
 const configureMesh = join(import.meta.dirname, '../../src/targets/servers/parts/scripts/configure-mesh.sh');

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { buildDebianLayer } from '../../src/provision/image/debian-layer.ts';
 import { nodeImage } from '../../src/provision/image/image.ts';
 import { command } from '../../src/util/process.ts';
-import { slowTest } from '../extent.ts';
+import { slowTest } from '../support/extent.ts';
 import { callOnHost, restrictMount } from './image/build-host.ts';
 import { noNode } from './ports/real-node.ts';
 

@@ -5,7 +5,7 @@ import { once } from 'node:events';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { command } from '../../src/util/process.ts';
-import { skipUnless } from '../prerequisites.ts';
+import { skipUnless } from '../support/prerequisites.ts';
 
 const enter = join(import.meta.dirname, '../../src/adapters/mesos-containerizer/enter.ts');
 

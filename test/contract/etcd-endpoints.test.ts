@@ -5,7 +5,7 @@ import { after, before, describe, test, type TestContext } from 'node:test';
 import { connect } from '../../src/adapters/store/connection.ts';
 import { createDaemonLock } from '../../src/adapters/store/daemon-lock.ts';
 import { createEtcdJsonClient } from '../../src/adapters/clients/etcd-json.ts';
-import { until, within } from '../deadline.ts';
+import { until, within } from '../support/deadline.ts';
 import { noEtcd, listening } from './servers.ts';
 import { stopEtcdProcess, eventually, spawnEtcd, type EtcdProcess } from './ports/real-etcd.ts';
 

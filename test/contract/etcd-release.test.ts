@@ -8,8 +8,8 @@ import { after, describe, test } from 'node:test';
 import { createEtcdJsonClient, type EtcdJsonClient } from '../../src/adapters/clients/etcd-json.ts';
 import { compileEtcd, installEtcd } from '../../src/provision/image/etcd-layer.ts';
 import { cacheDirectory, nodeImage } from '../../src/provision/image/image.ts';
-import { slowTest } from '../extent.ts';
-import { until } from '../deadline.ts';
+import { slowTest } from '../support/extent.ts';
+import { until } from '../support/deadline.ts';
 import { freePort, start } from './servers.ts';
 import { noNode, NodeRoot } from './ports/real-node.ts';
 

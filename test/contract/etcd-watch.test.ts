@@ -6,7 +6,7 @@ import { after, before, describe, test } from 'node:test';
 import { createEtcdJsonClient } from '../../src/adapters/clients/etcd-json.ts';
 import { FakeEtcd } from './gateway/fake-etcd.ts';
 import { freePort, noEtcd, listening } from './servers.ts';
-import { until, within } from '../deadline.ts';
+import { until, within } from '../support/deadline.ts';
 import { stopEtcdProcess, eventually, spawnEtcd, type EtcdProcess } from './ports/real-etcd.ts';
 
 describe('a watch', () => {

@@ -1,6 +1,6 @@
 /**
  * Compares Felix with recordings of Calico 3.31.7 (recordings/calico). At each step that recorded the agents' routes and firewall, ours
- * must be equivalent for the same datastore. No packets are sent; test/rig/felix does that.
+ * must be equivalent for the same datastore. No packets are sent; test/cluster/rig/felix does that.
  */
 import assert from 'node:assert/strict';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';

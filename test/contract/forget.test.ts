@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, beforeEach, describe, test } from 'node:test';
 import { createClusterStore } from '../../src/adapters/store/cluster-store.ts';
-import { initialRoute, opening } from '../../src/domain/jupyter-route.ts';
+import { initialRoute, opening } from '../../src/domain/jupyter/jupyter-route.ts';
 import type { ClusterStore } from '../../src/ports/cluster-store.ts';
 import { createEtcdJsonClient } from '../../src/adapters/clients/etcd-json.ts';
 import { deleteStaleRecords } from '../../src/targets/local/stale-records.ts';

@@ -9,8 +9,8 @@ import { issueCertificate } from '../../src/adapters/tls/authority.ts';
 import { createEtcdJsonClient, type EtcdAccess, type EtcdJsonClient } from '../../src/adapters/clients/etcd-json.ts';
 import { enableInfraEtcdAuth, loginFile, createLogins } from '../../src/targets/local/infra-etcd-users.ts';
 import type { InfraUser } from '../../src/provision/infra-etcd.ts';
-import { memorySecrets } from '../memory-secrets.ts';
-import { within } from '../deadline.ts';
+import { memorySecrets } from '../support/memory-secrets.ts';
+import { within } from '../support/deadline.ts';
 import { stopEtcdProcess, eventually, etcdctl, spawnEtcd, type EtcdProcess } from './ports/real-etcd.ts';
 import { noEtcd } from './servers.ts';
 

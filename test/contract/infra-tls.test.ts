@@ -8,7 +8,7 @@ import { after, before, describe, test } from 'node:test';
 import { openEtcdAuthority, type EtcdAuthority } from '../../src/adapters/etcd/authority.ts';
 import { issueCertificate, makeTlsAuthority } from '../../src/adapters/tls/authority.ts';
 import { createEtcdJsonClient, EtcdError, type EtcdServers, type EtcdAccess } from '../../src/adapters/clients/etcd-json.ts';
-import { memorySecrets } from '../memory-secrets.ts';
+import { memorySecrets } from '../support/memory-secrets.ts';
 import { stopEtcdProcess, eventually, spawnEtcd, type EtcdProcess } from './ports/real-etcd.ts';
 import { noEtcd } from './servers.ts';
 

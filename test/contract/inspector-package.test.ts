@@ -14,10 +14,10 @@ import { createContext, runInContext } from 'node:vm';
 import { build, createServer, type Rolldown } from 'vite';
 import { WebSocket } from 'ws';
 import { openBrowser } from '../browser/visitor.ts';
-import { isFullRun } from '../extent.ts';
+import { isFullRun } from '../support/extent.ts';
 import { installFixture, npm } from '../fixtures/install.ts';
-import { until } from '../deadline.ts';
-import { skipUnless } from '../prerequisites.ts';
+import { until } from '../support/deadline.ts';
+import { skipUnless } from '../support/prerequisites.ts';
 
 const root = join(import.meta.dirname, '../..');
 const source = join(root, 'packages/inspector');

@@ -7,10 +7,10 @@ import { openEtcdAuthority, type EtcdAuthority } from '../../src/adapters/etcd/a
 import { openAuthority, type Authority } from '../../src/adapters/ssh/authority.ts';
 import { createNodeShell } from '../../src/adapters/ssh/node-shell.ts';
 import { renewKeys } from '../../src/adapters/ssh/renewal.ts';
-import { renderHostsTable } from '../../src/domain/hosts-table.ts';
+import { renderHostsTable } from '../../src/domain/containers/hosts-table.ts';
 import type { Node, NodeShell } from '../../src/ports/node-shell.ts';
-import { memorySecrets } from '../memory-secrets.ts';
-import { until } from '../deadline.ts';
+import { memorySecrets } from '../support/memory-secrets.ts';
+import { until } from '../support/deadline.ts';
 import { userSshCases } from './logins/user-ssh.ts';
 import { noNode, NodeRoot, type RealNode } from './ports/real-node.ts';
 import { rerunInNamespace, isInNamespace } from './namespace.ts';

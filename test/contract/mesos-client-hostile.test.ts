@@ -11,8 +11,8 @@ import { createMesosClient, type SubscriptionNews } from '../../src/adapters/mes
 import { createMesosScheduler } from '../../src/adapters/mesos/scheduler.ts';
 import { CodecError, decode, encode, type Encoding } from '../../src/protocols/mesos/codec.ts';
 import { encodeRecord, RecordDecoder, RecordIoError } from '../../src/protocols/record-io.ts';
-import { until } from '../deadline.ts';
-import { recordedMessages } from '../unit/mesos/recorded.ts';
+import { until } from '../support/deadline.ts';
+import { recordedMessages } from '../unit/protocols/mesos/recorded.ts';
 import { reportTotal } from './report.ts';
 
 const seed = Number(process.env['REGENT_HOSTILE_SEED'] ?? 20_261_125);

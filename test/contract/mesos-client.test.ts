@@ -20,11 +20,11 @@ import {
 } from '../../src/adapters/mesos/index.ts';
 import { readBytes, redirectTarget } from '../../src/adapters/mesos/http.ts';
 import { createMesosScheduler } from '../../src/adapters/mesos/scheduler.ts';
-import type { SubscriptionEvent } from '../../src/domain/observations.ts';
+import type { SubscriptionEvent } from '../../src/domain/mesos/observations.ts';
 import type { SchedulerCall } from '../../src/protocols/mesos/generated/messages.ts';
 import { FakeMaster } from './mesos-client/fake-master.ts';
 import { EventLog } from './mesos-client/event-log.ts';
-import { skipUnless } from '../prerequisites.ts';
+import { skipUnless } from '../support/prerequisites.ts';
 
 const framework = {
   user: 'root',

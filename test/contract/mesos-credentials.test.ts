@@ -10,7 +10,7 @@ import { pongPath, registerPath, reportPath } from '../../src/embedded/mesos/age
 import { readAuthHeaders } from '../../src/embedded/mesos/credentials.ts';
 import { createMesosCredentials } from '../../src/targets/local/mesos-credentials.ts';
 import { freePort, start, type Program } from './servers.ts';
-import { until } from '../deadline.ts';
+import { until } from '../support/deadline.ts';
 
 describe('a master with credentials', () => {
   const folder = mkdtempSync(join(tmpdir(), 'regent-credentials-'));

@@ -14,7 +14,7 @@ import { Master } from '../../src/embedded/mesos/master/master.ts';
 import { answerOperator } from '../../src/embedded/mesos/master/operator-api.ts';
 import { answerScheduler } from '../../src/embedded/mesos/master/scheduler-api.ts';
 import { CniFailure, readCall } from '../../src/protocols/cni/call.ts';
-import { config, environment } from '../unit/cni/calls.ts';
+import { config, environment } from '../unit/protocols/cni/calls.ts';
 import { calls, registration, report, toAgent } from './hostile/corpus.ts';
 import { Random, mutated, seed } from './hostile/mutations.ts';
 import { Stream } from './mesos/client.ts';

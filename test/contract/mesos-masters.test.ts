@@ -9,7 +9,7 @@ import { calls, createMesosClient, keepSubscribed, type KeptNews } from '../../s
 import type { Offer } from '../../src/protocols/mesos/generated/messages.ts';
 import { operations, xids } from '../../src/protocols/zookeeper/wire.ts';
 import { Election } from '../../src/embedded/mesos/election.ts';
-import { until } from '../deadline.ts';
+import { until } from '../support/deadline.ts';
 import { FakeZooKeeper } from './mesos-client/fake-zookeeper.ts';
 import { EventLog } from './mesos-client/event-log.ts';
 import { RealZooKeeper, realZooKeeperIsMissing } from './mesos-client/real-zookeeper.ts';

@@ -13,7 +13,7 @@ import {
 } from '../../src/adapters/mesos/index.ts';
 import { followLeader } from '../../src/adapters/zookeeper/follow-leader.ts';
 import { leadingNode, masterUrl } from '../../src/protocols/mesos/leading-master.ts';
-import { until } from '../deadline.ts';
+import { until } from '../support/deadline.ts';
 import { FakeMaster } from './mesos-client/fake-master.ts';
 import { FakeZooKeeper, framed, int, reply } from './mesos-client/fake-zookeeper.ts';
 import { EventLog } from './mesos-client/event-log.ts';

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import type { TestContext } from 'node:test';
-import { isFullRun } from '../extent.ts';
+import { isFullRun } from '../support/extent.ts';
 
 export const namespaceVariable = 'REGENT_CONTRACT_INSIDE';
 

@@ -8,7 +8,7 @@ import { describe, test, type TestContext } from 'node:test';
 import { base } from '../../src/targets/servers/parts/base.ts';
 import { hostPaths } from '../../src/targets/servers/paths.ts';
 import { installFile } from '../../src/util/files.ts';
-import { deploymentOf, hostOf } from '../unit/deploy/engine-fixtures.ts';
+import { deploymentOf, hostOf } from '../unit/targets/servers/engine-fixtures.ts';
 
 function createRoot(t: TestContext): string {
   const root = mkdtempSync(join(tmpdir(), 'regent-needrestart-'));

@@ -1,4 +1,4 @@
-/** The rotation of GlusterFS' logs. test/hosts/storage-checks.ts checks that the brick supervisor runs it. */
+/** The rotation of GlusterFS' logs. test/servers/hosts/storage-checks.ts checks that the brick supervisor runs it. */
 import assert from 'node:assert/strict';
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { open } from 'node:fs/promises';

@@ -7,8 +7,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { cacheDirectory } from '../../src/provision/image/image.ts';
 import { createEtcdJsonClient, type EtcdJsonClient } from '../../src/adapters/clients/etcd-json.ts';
-import { until } from '../deadline.ts';
-import { skipUnless } from '../prerequisites.ts';
+import { until } from '../support/deadline.ts';
+import { skipUnless } from '../support/prerequisites.ts';
 
 /** The image build installs it, with `etcdctl` beside it. */
 export const etcdProgram = join(cacheDirectory(), 'bin/etcd');

@@ -8,8 +8,8 @@ import { findProgram } from '../../src/provision/checks/host.ts';
 import { terminateProcesses, processesWorkingIn } from '../../src/targets/local/processes.ts';
 import { awaitReady, logTail } from '../../src/targets/local/service-logs.ts';
 import { addService, stopSupervisors, startService, superviseServices } from '../../src/targets/local/services.ts';
-import { until } from '../deadline.ts';
-import { skipUnless } from '../prerequisites.ts';
+import { until } from '../support/deadline.ts';
+import { skipUnless } from '../support/prerequisites.ts';
 
 describe('a service that does not start', { skip: skipUnless(findProgram('runsvdir') !== undefined, 'needs runit') }, () => {
   const runDir = mkdtempSync('/var/tmp/regent-services-');

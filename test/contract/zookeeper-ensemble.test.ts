@@ -14,8 +14,8 @@ import { zookeeper } from '../../src/targets/servers/parts/zookeeper.ts';
 import { hostPaths } from '../../src/targets/servers/paths.ts';
 import { createRequest, errors, pathRequest } from '../../src/protocols/zookeeper/wire.ts';
 import { installFile } from '../../src/util/files.ts';
-import { until } from '../deadline.ts';
-import { deploymentOf, hostOf } from '../unit/deploy/engine-fixtures.ts';
+import { until } from '../support/deadline.ts';
+import { deploymentOf, hostOf } from '../unit/targets/servers/engine-fixtures.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'regent-ensemble-'));
 const network = `127.${randomInt(100, 250)}.${randomInt(250)}`;

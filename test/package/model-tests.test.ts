@@ -5,7 +5,7 @@ import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } f
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
-import { isFullRun } from '../extent.ts';
+import { isFullRun } from '../support/extent.ts';
 import { installFixture, npm } from '../fixtures/install.ts';
 
 const root = join(import.meta.dirname, '../..');
@@ -76,7 +76,7 @@ for (const fixture of ['xstate5-oldest', 'xstate5-newest']) {
 
     // The checker uses private parts of XState, so its own tests run on this release too.
     for (const file of ['model-tests-soundness.test.ts', 'model-tests-outcomes.ts'])
-      writeFileSync(join(project, file), readFileSync(join(root, 'test/models', file), 'utf8').replace('#model-tests', name));
+      writeFileSync(join(project, file), readFileSync(join(root, 'test/model/statecharts', file), 'utf8').replace('#model-tests', name));
     const soundness = run(process.execPath, ['model-tests-soundness.test.ts'], project);
     assert.match(soundness, /pass [1-9]\d+\n. fail 0\n/, soundness);
 

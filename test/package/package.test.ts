@@ -1,4 +1,4 @@
-/** Regent as npm installs it. test/rig/cluster.test.ts runs a cluster from it. */
+/** Regent as npm installs it. test/cluster/rig/cluster.test.ts runs a cluster from it. */
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { installationRoot, version } from '../../src/util/installation.ts';
 import { command, tryCommand, type CommandResult } from '../../src/util/process.ts';
-import { slowTest } from '../extent.ts';
+import { slowTest } from '../support/extent.ts';
 import { assertPageIsServed, connectToDemo } from './demo-client.ts';
 import { install, installWith, temporaryFolder, timeoutMs } from './installation.ts';
 import { createToolFolder, giveToUser, withoutRoot } from './user.ts';

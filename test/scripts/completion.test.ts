@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { command } from '../../src/util/process.ts';
-import { until } from '../deadline.ts';
+import { until } from '../support/deadline.ts';
 
 const main = join(import.meta.dirname, '../../src/cli/main.ts');
 const cases = {

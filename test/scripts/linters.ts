@@ -6,7 +6,7 @@ import { cacheDirectory, pythonDirectory } from '../../src/provision/image/image
 import { pythonOf } from '../../src/provision/image/wheels.ts';
 import { command, tryCommand, type CommandResult } from '../../src/util/process.ts';
 import { installFixture } from '../fixtures/install.ts';
-import { provideTestEnvironment } from '../python/environment.ts';
+import { provideTestEnvironment } from '../support/python/environment.ts';
 
 export const root: string = resolve(import.meta.dirname, '../..');
 const python = pythonOf(cacheDirectory());

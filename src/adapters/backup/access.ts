@@ -2,7 +2,7 @@
 import { existsSync, realpathSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
 import { parseEnv } from 'node:util';
-import { locationForms, parseLocation } from '../../domain/backup-location.ts';
+import { locationForms, parseLocation } from '../../domain/backup/backup-location.ts';
 import { UsageError } from '../../domain/errors.ts';
 import type { Settings } from '../../domain/settings.ts';
 import { readSecretFile } from '../setting-files.ts';

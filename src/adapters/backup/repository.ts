@@ -6,7 +6,7 @@ import { createHash, randomBytes } from 'node:crypto';
 import { readdir } from 'node:fs/promises';
 import { text } from 'node:stream/consumers';
 import { setTimeout as delay } from 'node:timers/promises';
-import { expiredBackups, isSameCluster, newestFirst, type Backup, type ClusterIdentity } from '../../domain/backups.ts';
+import { expiredBackups, isSameCluster, newestFirst, type Backup, type ClusterIdentity } from '../../domain/backup/backups.ts';
 import { RegentError, UsageError } from '../../domain/errors.ts';
 import { formats, withLogins } from '../../domain/formats.ts';
 import { isClusterName } from '../../domain/settings.ts';

@@ -2,7 +2,7 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { pipeline } from 'node:stream/promises';
-import { parseLocation } from '../../domain/backup-location.ts';
+import { parseLocation } from '../../domain/backup/backup-location.ts';
 import { MachineError, RegentError } from '../../domain/errors.ts';
 import type { RepositoryAccess } from './access.ts';
 

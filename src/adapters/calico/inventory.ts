@@ -1,6 +1,6 @@
 /** Reads the pools and endpoints of a Calico installation that other workloads may share. */
 import { createEtcdJsonClient, type EtcdServers, type KeyValue } from '../clients/etcd-json.ts';
-import type { EndpointOwner } from '../../domain/leaked-endpoints.ts';
+import type { EndpointOwner } from '../../domain/containers/leaked-endpoints.ts';
 import { resourcesOf, type EndpointSpec, type Resource } from '../../protocols/calico/resources.ts';
 
 const endpointsPrefix = resourcesOf('workloadendpoints');

@@ -3,7 +3,7 @@
  * Member certificates are renewed together with the SSH certificates, and etcd reloads them at each handshake.
  */
 import { RegentError } from '../../domain/errors.ts';
-import { etcdNameOf } from '../../domain/membership.ts';
+import { etcdNameOf } from '../../domain/etcd/membership.ts';
 import type { ClusterStore } from '../../ports/cluster-store.ts';
 import type { Node } from '../../ports/node-shell.ts';
 import { issueCertificate, makeTlsAuthority, type KeyedCertificate, type TlsAccess } from '../tls/authority.ts';

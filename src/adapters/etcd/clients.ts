@@ -1,7 +1,7 @@
 /** gRPC (etcd3) clients for the members inside the containers. Each address has its own client, so a request goes to exactly one member. */
 import { noop } from 'cockatiel';
 import { Etcd3, type IOptions } from 'etcd3';
-import { clientUrlOf, etcdNameOf } from '../../domain/membership.ts';
+import { clientUrlOf, etcdNameOf } from '../../domain/etcd/membership.ts';
 import type { TlsAccess } from '../tls/authority.ts';
 import type { EtcdAuthority } from './authority.ts';
 

@@ -1,9 +1,9 @@
 /** The etcd cluster inside the containers: membership and the serving lease. */
 import type { Etcd3 } from 'etcd3';
 import { RegentError } from '../../domain/errors.ts';
-import type { MemberStatus } from '../../domain/leadership.ts';
-import { clientUrlOf, type ListedMember } from '../../domain/membership.ts';
-import { servingLeaseKey } from '../../domain/right-to-serve.ts';
+import type { MemberStatus } from '../../domain/etcd/leadership.ts';
+import { clientUrlOf, type ListedMember } from '../../domain/etcd/membership.ts';
+import { servingLeaseKey } from '../../domain/jupyter/right-to-serve.ts';
 import type { EtcdCluster, EtcdEndpoint } from '../../ports/etcd-cluster.ts';
 import type { EtcdAuthority } from './authority.ts';
 import { EtcdClients } from './clients.ts';

@@ -5,8 +5,8 @@
 import protobuf from 'protobufjs/light.js';
 import { Agent, request } from 'undici';
 import { RegentError, errorMessageOf } from '../../domain/errors.ts';
-import type { Leader, MemberStatus } from '../../domain/leadership.ts';
-import { etcdNameOf, peerUrlOf } from '../../domain/membership.ts';
+import type { Leader, MemberStatus } from '../../domain/etcd/leadership.ts';
+import { etcdNameOf, peerUrlOf } from '../../domain/etcd/membership.ts';
 import type { EtcdEndpoint } from '../../ports/etcd-cluster.ts';
 import type { TlsAccess } from '../tls/authority.ts';
 

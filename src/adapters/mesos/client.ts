@@ -1,6 +1,6 @@
 /** A client of the Mesos v1 scheduler API (Apache Mesos documentation, "Scheduler HTTP API"). */
 import { RegentError } from '../../domain/errors.ts';
-import { parseMasters, type Masters } from '../../domain/masters.ts';
+import { parseMasters, type Masters } from '../../domain/mesos/masters.ts';
 import type { Encoding } from '../../protocols/mesos/codec.ts';
 import type { FrameworkInfo, SchedulerCall } from '../../protocols/mesos/generated/messages.ts';
 import type { SubscribeOptions } from '../../protocols/mesos/calls.ts';

@@ -1,8 +1,8 @@
 /** Translates Mesos messages into statechart events, so that no Mesos type gets past this adapter. */
-import { explainExitStatus } from '../../domain/exit-status.ts';
-import type { SubscriptionEvent, TaskStatusUpdate } from '../../domain/observations.ts';
-import type { PlacementOffer } from '../../domain/placement.ts';
-import { classifyTaskState } from '../../domain/task-states.ts';
+import { explainExitStatus } from '../../domain/containers/exit-status.ts';
+import type { SubscriptionEvent, TaskStatusUpdate } from '../../domain/mesos/observations.ts';
+import type { PlacementOffer } from '../../domain/mesos/placement.ts';
+import { classifyTaskState } from '../../domain/mesos/task-states.ts';
 import type { InverseOffer, Offer, SchedulerEvent, TaskStatus } from '../../protocols/mesos/generated/messages.ts';
 import { countableOf, thousandthsOf } from '../../protocols/mesos/resources.ts';
 import { tryJson } from '../../util/json.ts';

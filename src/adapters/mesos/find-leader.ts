@@ -1,6 +1,6 @@
 /** A one-time lookup of the leading master in ZooKeeper. */
 import { RegentError } from '../../domain/errors.ts';
-import type { Masters } from '../../domain/masters.ts';
+import type { Masters } from '../../domain/mesos/masters.ts';
 import { masterUrl } from '../../protocols/mesos/leading-master.ts';
 import { followLeader } from '../zookeeper/follow-leader.ts';
 

@@ -2,7 +2,7 @@
 export { createMesosClient, type MesosClient, type MesosClientOptions } from './client.ts';
 export type { MesosSubscription, SubscriptionNews } from './subscription.ts';
 export { keepSubscribed, type KeepSubscribedOptions, type KeptNews } from './keep-subscribed.ts';
-export { parseMasters, type Masters } from '../../domain/masters.ts';
+export { parseMasters, type Masters } from '../../domain/mesos/masters.ts';
 export { RegentError } from '../../domain/errors.ts';
 export * as calls from '../../protocols/mesos/calls.ts';
 export * as resources from '../../protocols/mesos/resources.ts';

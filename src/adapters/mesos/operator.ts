@@ -1,10 +1,10 @@
 /** The parts of the Mesos v1 operator API that Regent uses (Mesos documentation, "Operator HTTP API"). */
 import { RegentError, UsageError, errorMessageOf } from '../../domain/errors.ts';
-import { parseMasters } from '../../domain/masters.ts';
-import type { Need } from '../../domain/placement.ts';
+import { parseMasters } from '../../domain/mesos/masters.ts';
+import type { Need } from '../../domain/mesos/placement.ts';
 import { decode, encode, type Message } from '../../protocols/mesos/codec.ts';
 import type { Resource, TaskStatus } from '../../protocols/mesos/generated/messages.ts';
-import type { MesosInventory } from '../../domain/leaked-endpoints.ts';
+import type { MesosInventory } from '../../domain/containers/leaked-endpoints.ts';
 import type { MesosAccess } from './access.ts';
 import { dockerIdOf } from './events.ts';
 import { findLeader } from './find-leader.ts';

@@ -1,5 +1,5 @@
 /** Implements the `MesosScheduler` port with the Mesos client: translates statechart commands and Mesos events. */
-import type { SubscriptionCommand } from '../../domain/observations.ts';
+import type { SubscriptionCommand } from '../../domain/mesos/observations.ts';
 import type { MesosScheduler, TaskInfo } from '../../ports/mesos.ts';
 import * as calls from '../../protocols/mesos/calls.ts';
 import type { SchedulerCall, SchedulerEvent, TaskInfo as TaskInfoMessage } from '../../protocols/mesos/generated/messages.ts';

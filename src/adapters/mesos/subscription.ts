@@ -1,7 +1,7 @@
 /** One subscription to a Mesos master, from discovery until it ends with an error code. */
 import { RegentError, errorMessageOf } from '../../domain/errors.ts';
-import type { Masters } from '../../domain/masters.ts';
-import { isFrameworkGone } from '../../domain/observations.ts';
+import type { Masters } from '../../domain/mesos/masters.ts';
+import { isFrameworkGone } from '../../domain/mesos/observations.ts';
 import { acknowledgementOf, subscribe, type SubscribeOptions } from '../../protocols/mesos/calls.ts';
 import { CodecError, decode, encode, type Encoding } from '../../protocols/mesos/codec.ts';
 import { readJsonMessage } from '../../protocols/mesos/from-json.ts';

@@ -1,7 +1,7 @@
 /** The files that tell a container's programs about the `egress` setting. They enforce nothing. */
 import { isProxied } from '../../domain/egress/rules.ts';
-import { nameAt } from '../../domain/naming.ts';
-import { sizes } from '../../domain/operator-commands.ts';
+import { nameAt } from '../../domain/containers/naming.ts';
+import { sizes } from '../../domain/changes/operator-commands.ts';
 import type { Node } from '../../ports/node-shell.ts';
 import type { NodeFile } from './credentials.ts';
 

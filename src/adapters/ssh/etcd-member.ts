@@ -1,7 +1,7 @@
 /** The commands that start, recover, snapshot and restore the etcd member of a container. */
 import { RegentError } from '../../domain/errors.ts';
-import { clientUrlOf, peerUrlOf } from '../../domain/membership.ts';
-import type { EtcdSeed, Snapshot } from '../../domain/snapshots.ts';
+import { clientUrlOf, peerUrlOf } from '../../domain/etcd/membership.ts';
+import type { EtcdSeed, Snapshot } from '../../domain/etcd/snapshots.ts';
 import type { EtcdStart, Node, NodeShell } from '../../ports/node-shell.ts';
 import type { ConnectionPool } from './pool.ts';
 import { script } from './scripts.ts';

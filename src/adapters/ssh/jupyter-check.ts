@@ -1,7 +1,7 @@
 /** The health check of a container that a rollout has launched. */
 import { setTimeout as delay } from 'node:timers/promises';
 import { RegentError } from '../../domain/errors.ts';
-import { summarizeFailure } from '../../domain/last-words.ts';
+import { summarizeFailure } from '../../domain/jupyter/last-words.ts';
 import type { Node } from '../../ports/node-shell.ts';
 import { jupyterMode } from './jupyter.ts';
 import { printable } from './output.ts';

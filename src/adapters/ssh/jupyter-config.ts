@@ -1,6 +1,6 @@
 /** The files that configure Jupyter in a container. */
-import { jupyterPort } from '../../domain/jupyter-route.ts';
-import { notebookDirMountPoint } from '../../domain/task-info.ts';
+import { jupyterPort } from '../../domain/jupyter/jupyter-route.ts';
+import { notebookDirMountPoint } from '../../domain/mesos/task-info.ts';
 import type { Node } from '../../ports/node-shell.ts';
 import type { NodeFile } from './credentials.ts';
 

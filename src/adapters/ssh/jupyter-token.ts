@@ -1,7 +1,7 @@
 /** Gives a running Jupyter the current token. */
 import { request } from 'undici';
 import { RegentError } from '../../domain/errors.ts';
-import { jupyterPort } from '../../domain/jupyter-route.ts';
+import { jupyterPort } from '../../domain/jupyter/jupyter-route.ts';
 import type { Node } from '../../ports/node-shell.ts';
 import type { Credentials } from './credentials.ts';
 import { controlSocket, type JupyterOptions } from './jupyter-config.ts';

@@ -1,8 +1,8 @@
 /** Starts, stops and probes a container's Jupyter. */
 import { setTimeout as delay } from 'node:timers/promises';
 import { RegentError } from '../../domain/errors.ts';
-import type { VersionedRoster } from '../../domain/kernel-lease.ts';
-import { summarizeFailure, type Death } from '../../domain/last-words.ts';
+import type { VersionedRoster } from '../../domain/jupyter/kernel-lease.ts';
+import { summarizeFailure, type Death } from '../../domain/jupyter/last-words.ts';
 import type { Node, NodeShell } from '../../ports/node-shell.ts';
 import { tryJson } from '../../util/json.ts';
 import type { Credentials } from './credentials.ts';

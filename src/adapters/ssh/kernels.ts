@@ -1,6 +1,6 @@
 /** Commands for a container's kernel supervisor. The notebook user controls its output. */
 import { RegentError } from '../../domain/errors.ts';
-import type { Kernel, SavedKernels } from '../../domain/kernels.ts';
+import type { Kernel, SavedKernels } from '../../domain/jupyter/kernels.ts';
 import type { Node, NodeShell } from '../../ports/node-shell.ts';
 import { printable } from './output.ts';
 import type { ConnectionPool } from './pool.ts';

@@ -1,5 +1,5 @@
 /** Assembles the SSH implementation of `NodeShell`. */
-import type { DaemonReport } from '../../domain/daemon-report.ts';
+import type { DaemonReport } from '../../domain/jupyter/daemon-report.ts';
 import type { Node, NodeShell } from '../../ports/node-shell.ts';
 import { createCredentials, type CredentialOptions } from './credentials.ts';
 import { egressFiles, type EgressOptions } from './egress-files.ts';

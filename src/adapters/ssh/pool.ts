@@ -1,7 +1,7 @@
 /** One shared SSH connection per container, with a pinned host key. */
 import { setTimeout as delay } from 'node:timers/promises';
 import { RegentError } from '../../domain/errors.ts';
-import { isOtherTask } from '../../domain/task-id.ts';
+import { isOtherTask } from '../../domain/mesos/task-id.ts';
 import type { Node } from '../../ports/node-shell.ts';
 import type { Authority } from './authority.ts';
 import { connect, type SshConnection } from './connection.ts';

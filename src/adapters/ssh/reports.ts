@@ -1,6 +1,6 @@
 /** Follows the reports of a container's supervisor. */
 import { errorMessageOf } from '../../domain/errors.ts';
-import { clientUrlOf } from '../../domain/membership.ts';
+import { clientUrlOf } from '../../domain/etcd/membership.ts';
 import type { Node, NodeEvent } from '../../ports/node-shell.ts';
 import { hasListenerExited } from '../listener.ts';
 import { parseKernels } from './kernels.ts';

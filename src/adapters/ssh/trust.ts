@@ -1,5 +1,5 @@
 /** The SSH certificates and CA keys with which containers authenticate each other. They must be renewed before they expire. */
-import { nameAt, type NameTable } from '../../domain/naming.ts';
+import { nameAt, type NameTable } from '../../domain/containers/naming.ts';
 import type { Node } from '../../ports/node-shell.ts';
 import { revokeAllBut } from '../../protocols/ssh/certificates.ts';
 import { certificateLifetimeMs, serialOf, type Authority } from './authority.ts';

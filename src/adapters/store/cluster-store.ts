@@ -1,7 +1,7 @@
 /** The daemon's state in the infra etcd. Every write compares the daemon lock, so a deposed daemon changes nothing. */
 import { RegentError } from '../../domain/errors.ts';
-import { closing, initialRoute } from '../../domain/jupyter-route.ts';
-import { defaultCommands } from '../../domain/operator-commands.ts';
+import { closing, initialRoute } from '../../domain/jupyter/jupyter-route.ts';
+import { defaultCommands } from '../../domain/changes/operator-commands.ts';
 import type { ClusterStore, LaunchIntent, StoredCluster } from '../../ports/cluster-store.ts';
 import type { IncidentStore } from '../../ports/incident-store.ts';
 import { unchangedGuard, connect, type ClusterStoreOptions } from './connection.ts';

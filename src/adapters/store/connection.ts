@@ -1,6 +1,6 @@
 /** What the parts of the cluster store share: the client, the key layout and the last known values. */
 import { createEtcdJsonClient, type Compare, type EtcdJsonClient, type EtcdServers, type KeyValue } from '../clients/etcd-json.ts';
-import { storedRouteKey } from '../../domain/jupyter-route.ts';
+import { storedRouteKey } from '../../domain/jupyter/jupyter-route.ts';
 import { storeFailure } from './failure.ts';
 import { ensureKeyFile, readKeyFile, type SealingKey } from './key-file.ts';
 import { Mirror } from './mirror.ts';

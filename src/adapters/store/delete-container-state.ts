@@ -1,6 +1,6 @@
 /** Resets the store after all containers have died. No daemon may be running. */
 import { createPublicKey } from 'node:crypto';
-import { parseRoute, storedRouteName } from '../../domain/jupyter-route.ts';
+import { parseRoute, storedRouteName } from '../../domain/jupyter/jupyter-route.ts';
 import { createEtcdJsonClient, type EtcdServers, type Operation } from '../clients/etcd-json.ts';
 import { readSigned, signJson } from '../../protocols/signed-json.ts';
 import { routeSigningKey } from './route-key.ts';

@@ -1,6 +1,6 @@
 /** Follows what the gateways report about the route. */
 import { RegentError } from '../../domain/errors.ts';
-import { isClosureConfirmed, parseGatewayReport, type GatewayReport } from '../../domain/jupyter-route.ts';
+import { isClosureConfirmed, parseGatewayReport, type GatewayReport } from '../../domain/jupyter/jupyter-route.ts';
 import type { StoreConnection } from './connection.ts';
 
 /** Resolves when every gateway has reached the epoch or lost its lease. */

@@ -1,5 +1,5 @@
 import { RegentError } from '../../domain/errors.ts';
-import { incidentLimits } from '../../domain/incidents.ts';
+import { incidentLimits } from '../../domain/monitoring/incidents.ts';
 import type { IncidentRecord, IncidentStore } from '../../ports/incident-store.ts';
 import { createEtcdJsonClient, type Operation } from '../clients/etcd-json.ts';
 import type { StoreConnection } from './connection.ts';

@@ -1,7 +1,14 @@
 /** Jupyter's route in the infra etcd. Its epoch only grows, whatever other clients or delayed writes do to the key. */
 import type { Compare, KeyValue } from '../clients/etcd-json.ts';
 import { RegentError } from '../../domain/errors.ts';
-import { closing, isSameRoute, mayReplace, initialRoute, parseGatewayReport, type JupyterRoute } from '../../domain/jupyter-route.ts';
+import {
+  closing,
+  isSameRoute,
+  mayReplace,
+  initialRoute,
+  parseGatewayReport,
+  type JupyterRoute,
+} from '../../domain/jupyter/jupyter-route.ts';
 import type { ClusterStore } from '../../ports/cluster-store.ts';
 import { unchangedGuard, type StoreConnection } from './connection.ts';
 import type { DaemonLock } from './daemon-lock.ts';

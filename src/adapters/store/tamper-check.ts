@@ -1,6 +1,6 @@
 /** Signs the route, and recognises values that no active daemon wrote. */
 import { createPublicKey, type KeyObject } from 'node:crypto';
-import { parseRoute, type JupyterRoute } from '../../domain/jupyter-route.ts';
+import { parseRoute, type JupyterRoute } from '../../domain/jupyter/jupyter-route.ts';
 import { readSigned, signJson } from '../../protocols/signed-json.ts';
 import type { StoreConnection } from './connection.ts';
 import { routeSigningKey } from './route-key.ts';

@@ -3,11 +3,11 @@
  * which containers are kept or killed.
  */
 import { RegentError } from '../../domain/errors.ts';
-import { parseRoute, storedRouteName, type JupyterRoute } from '../../domain/jupyter-route.ts';
-import { isKernelPlacement, isKernelWaitMs } from '../../domain/kernels.ts';
-import type { NameTable } from '../../domain/naming.ts';
-import { isSize, type StoredCommands } from '../../domain/operator-commands.ts';
-import { rolloutPhases, type Rollout } from '../../domain/rollout.ts';
+import { parseRoute, storedRouteName, type JupyterRoute } from '../../domain/jupyter/jupyter-route.ts';
+import { isKernelPlacement, isKernelWaitMs } from '../../domain/jupyter/kernels.ts';
+import type { NameTable } from '../../domain/containers/naming.ts';
+import { isSize, type StoredCommands } from '../../domain/changes/operator-commands.ts';
+import { rolloutPhases, type Rollout } from '../../domain/changes/rollout.ts';
 import type { LaunchIntent } from '../../ports/cluster-store.ts';
 import { isRecord } from '../../util/json.ts';
 

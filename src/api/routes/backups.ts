@@ -1,4 +1,4 @@
-import type { Backup, BackupResult, BackupStatus } from '../../domain/backups.ts';
+import type { Backup, BackupResult, BackupStatus } from '../../domain/backup/backups.ts';
 import { route, streamRoute } from '../route.ts';
 import * as s from '../schema.ts';
 

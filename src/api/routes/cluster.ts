@@ -1,4 +1,4 @@
-import { sizes, type OperatorCommand } from '../../domain/operator-commands.ts';
+import { sizes, type OperatorCommand } from '../../domain/changes/operator-commands.ts';
 import { route } from '../route.ts';
 import * as s from '../schema.ts';
 import { statusSchema } from '../status-schema.ts';

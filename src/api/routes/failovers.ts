@@ -1,5 +1,5 @@
-import { failoverKinds, type Failover, type JupyterHost, type Phases } from '../../domain/failovers.ts';
-import { incidentOutcomes, type Incident } from '../../domain/incidents.ts';
+import { failoverKinds, type Failover, type JupyterHost, type Phases } from '../../domain/monitoring/failovers.ts';
+import { incidentOutcomes, type Incident } from '../../domain/monitoring/incidents.ts';
 import { route, streamContentType } from '../route.ts';
 import * as s from '../schema.ts';
 

@@ -1,4 +1,10 @@
-import { engineKinds, type DeploymentStatus, type HostReport, type HostStatus, type ServiceStatus } from '../../domain/host-health.ts';
+import {
+  engineKinds,
+  type DeploymentStatus,
+  type HostReport,
+  type HostStatus,
+  type ServiceStatus,
+} from '../../domain/monitoring/host-health.ts';
 import { route } from '../route.ts';
 import * as s from '../schema.ts';
 

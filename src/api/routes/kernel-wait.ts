@@ -1,4 +1,4 @@
-import { maxKernelWaitMs } from '../../domain/kernels.ts';
+import { maxKernelWaitMs } from '../../domain/jupyter/kernels.ts';
 import * as s from '../schema.ts';
 
 export const kernelWaitMs = s.optional(

@@ -1,4 +1,4 @@
-import { unreadyReasons, type Readiness } from '../../domain/readiness.ts';
+import { unreadyReasons, type Readiness } from '../../domain/monitoring/readiness.ts';
 import { route } from '../route.ts';
 import * as s from '../schema.ts';
 

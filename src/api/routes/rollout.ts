@@ -1,7 +1,7 @@
 /** Changes to a running cluster. */
-import type { AppliedSettings, Change, ChangePlan, ContainerSettings, RolloutStatus } from '../../domain/changes.ts';
-import { kernelPlacements } from '../../domain/kernels.ts';
-import { rolloutPhases } from '../../domain/rollout.ts';
+import type { AppliedSettings, Change, ChangePlan, ContainerSettings, RolloutStatus } from '../../domain/changes/changes.ts';
+import { kernelPlacements } from '../../domain/jupyter/kernels.ts';
+import { rolloutPhases } from '../../domain/changes/rollout.ts';
 import { route } from '../route.ts';
 import * as s from '../schema.ts';
 import { kernelWaitMs } from './kernel-wait.ts';

@@ -1,6 +1,6 @@
 import { unsupportedByDaemon } from '../../api/errors.ts';
 import { abortRollout, applyChange } from '../../api/routes/rollout.ts';
-import { differences } from '../../domain/changes.ts';
+import { differences } from '../../domain/changes/changes.ts';
 import { UsageError } from '../../domain/errors.ts';
 import type { Options } from '../../config/options.ts';
 import { findCluster } from '../../targets/find-target.ts';

@@ -3,7 +3,7 @@ import { faultNames, type FaultName } from '../../domain/fault-names.ts';
 import type { RoundSummary } from '../../verify/chaos/round.ts';
 import { printResult, type Output } from '../../util/output.ts';
 import type { Options } from '../../config/options.ts';
-import { withContainerLabels } from '../../domain/container-labels.ts';
+import { withContainerLabels } from '../../domain/containers/container-labels.ts';
 import { injectMix, type ChaosRun } from '../../targets/local/chaos/inject.ts';
 import { findLocalName, findTarget } from '../../targets/find-target.ts';
 import { rehearseOnServers } from '../../targets/operations/misplaced.ts';

@@ -1,4 +1,4 @@
-import { isOperational } from '../../domain/status.ts';
+import { isOperational } from '../../domain/monitoring/status.ts';
 import type { Options } from '../../config/options.ts';
 import { findCluster } from '../../targets/find-target.ts';
 import { exitOnInterrupt } from '../../util/interrupted.ts';

@@ -1,9 +1,9 @@
 import { getHistory } from '../../api/routes/failovers.ts';
 import type { Options } from '../../config/options.ts';
-import { withContainerLabels } from '../../domain/container-labels.ts';
-import { formatDowntime, type Failover, type JupyterHost } from '../../domain/failovers.ts';
-import type { Incident } from '../../domain/incidents.ts';
-import { nameAt } from '../../domain/naming.ts';
+import { withContainerLabels } from '../../domain/containers/container-labels.ts';
+import { formatDowntime, type Failover, type JupyterHost } from '../../domain/monitoring/failovers.ts';
+import type { Incident } from '../../domain/monitoring/incidents.ts';
+import { nameAt } from '../../domain/containers/naming.ts';
 import { findCluster } from '../../targets/find-target.ts';
 import type { Cluster } from '../../targets/target.ts';
 import { printResult, table, type Output } from '../../util/output.ts';

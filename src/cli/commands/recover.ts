@@ -1,8 +1,8 @@
 import { UsageError } from '../../domain/errors.ts';
 import { describeAge } from '../../domain/events/snapshot.ts';
-import { findContainer } from '../../domain/find-container.ts';
-import { findSnapshot, type Snapshot } from '../../domain/snapshots.ts';
-import type { ClusterStatus } from '../../domain/status.ts';
+import { findContainer } from '../../domain/containers/find-container.ts';
+import { findSnapshot, type Snapshot } from '../../domain/etcd/snapshots.ts';
+import type { ClusterStatus } from '../../domain/monitoring/status.ts';
 import type { Options } from '../../config/options.ts';
 import { describeSnapshot, forceNewCluster, isListCurrent, restoreSnapshot } from '../../targets/operations/etcd-operations.ts';
 import { findCluster } from '../../targets/find-target.ts';

@@ -1,6 +1,6 @@
 import { UsageError } from '../../domain/errors.ts';
-import { isSize, sizes } from '../../domain/operator-commands.ts';
-import { isOperational } from '../../domain/status.ts';
+import { isSize, sizes } from '../../domain/changes/operator-commands.ts';
+import { isOperational } from '../../domain/monitoring/status.ts';
 import type { Options } from '../../config/options.ts';
 import { findCluster } from '../../targets/find-target.ts';
 import { exitOnInterrupt } from '../../util/interrupted.ts';

@@ -1,7 +1,7 @@
 /** `status --check`: exits with 1 if users cannot work. */
 import { encodeError } from '../../api/errors.ts';
 import { RegentError, UsageError } from '../../domain/errors.ts';
-import type { Readiness } from '../../domain/readiness.ts';
+import type { Readiness } from '../../domain/monitoring/readiness.ts';
 import type { Options } from '../../config/options.ts';
 import { findTarget } from '../../targets/find-target.ts';
 import type { Output } from '../../util/output.ts';

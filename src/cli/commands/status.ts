@@ -1,6 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { RegentError } from '../../domain/errors.ts';
-import { isRedundant } from '../../domain/host-health.ts';
+import { isRedundant } from '../../domain/monitoring/host-health.ts';
 import type { StatusWithoutDaemon, StatusReport } from '../../targets/status/report.ts';
 import { findCluster } from '../../targets/find-target.ts';
 import type { Output } from '../../util/output.ts';

@@ -1,9 +1,9 @@
 import { startSwitchover } from '../../api/routes/failovers.ts';
 import type { Options } from '../../config/options.ts';
 import { RegentError } from '../../domain/errors.ts';
-import { formatDowntime } from '../../domain/failovers.ts';
-import { findContainer } from '../../domain/find-container.ts';
-import type { ClusterStatus, ContainerStatus } from '../../domain/status.ts';
+import { formatDowntime } from '../../domain/monitoring/failovers.ts';
+import { findContainer } from '../../domain/containers/find-container.ts';
+import type { ClusterStatus, ContainerStatus } from '../../domain/monitoring/status.ts';
 import { findCluster } from '../../targets/find-target.ts';
 import { awaitMove } from '../../targets/operations/await-move.ts';
 import { startCountdown } from '../../targets/operations/deadline.ts';

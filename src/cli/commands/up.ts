@@ -1,7 +1,7 @@
 import { UsageError } from '../../domain/errors.ts';
 import { hint } from '../../domain/hint.ts';
 import { readSettings } from '../../domain/settings.ts';
-import { describeRestore, type EtcdRestore } from '../../domain/snapshots.ts';
+import { describeRestore, type EtcdRestore } from '../../domain/etcd/snapshots.ts';
 import { exitOnInterrupt } from '../../util/interrupted.ts';
 import { printResult, type Output } from '../../util/output.ts';
 import { sourcesOf } from '../../config/sources.ts';

@@ -1,7 +1,7 @@
 import { addUser, forgetGateway, listUsers, removeUser, resetUser, setUserRole, type User } from '../../api/routes/users.ts';
 import type { Options } from '../../config/options.ts';
 import { RegentError, UsageError } from '../../domain/errors.ts';
-import { labelOf } from '../../domain/kernels.ts';
+import { labelOf } from '../../domain/jupyter/kernels.ts';
 import { requireName } from '../../domain/logins/changes.ts';
 import { roles, type Role } from '../../domain/logins/state.ts';
 import { durationMs } from '../../domain/settings/units.ts';

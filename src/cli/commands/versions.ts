@@ -1,7 +1,7 @@
 import { posix } from 'node:path';
 import type { Options } from '../../config/options.ts';
 import { RegentError, UsageError } from '../../domain/errors.ts';
-import { fromJupyterRoot } from '../../domain/task-info.ts';
+import { fromJupyterRoot } from '../../domain/mesos/task-info.ts';
 import { formatSize, formatTime } from '../../targets/backup/format.ts';
 import { findCluster } from '../../targets/find-target.ts';
 import { loginTo, type Login } from '../../targets/ssh/login.ts';

@@ -4,7 +4,7 @@ import { readFile } from 'node:fs/promises';
 import { text } from 'node:stream/consumers';
 import type { RecordingLine } from '#inspector/feed-format.ts';
 import { getHistory, getIncidentRecording } from '../../api/routes/failovers.ts';
-import { withContainerLabels } from '../../domain/container-labels.ts';
+import { withContainerLabels } from '../../domain/containers/container-labels.ts';
 import { UsageError } from '../../domain/errors.ts';
 import type { Cluster } from '../../targets/target.ts';
 

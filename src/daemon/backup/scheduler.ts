@@ -1,9 +1,9 @@
 /** Runs scheduled and requested backups one at a time, and records their results. */
-import { nextBackupMs, type Backup, type BackupResult, type BackupStatus } from '../../domain/backups.ts';
+import { nextBackupMs, type Backup, type BackupResult, type BackupStatus } from '../../domain/backup/backups.ts';
 import { RegentError, errorMessageOf } from '../../domain/errors.ts';
 import { createEvent, type ReportEvent } from '../../domain/events/catalog.ts';
 import { Queues } from '../../domain/queues.ts';
-import type { TimeOfDay } from '../../domain/time-of-day.ts';
+import type { TimeOfDay } from '../../domain/backup/time-of-day.ts';
 
 export interface BackupHistory extends Pick<BackupStatus, 'lastSuccess' | 'lastFailure'> {
   /** The repository that contains `lastSuccess`. */

@@ -3,7 +3,7 @@ import { connect } from 'node:net';
 import { grantLogin } from '../../adapters/ssh/operator-login.ts';
 import { getTokens, openInspectorTunnel, openSshTunnel, signSshKey } from '../../api/routes/access.ts';
 import { RegentError, errorMessageOf } from '../../domain/errors.ts';
-import { findRunningContainer } from '../../domain/find-container.ts';
+import { findRunningContainer } from '../../domain/containers/find-container.ts';
 import type { Feature } from '../context.ts';
 
 const connectTimeoutMs = 5_000;

@@ -5,7 +5,7 @@ import { isHostUp } from '../../adapters/host-probe.ts';
 import { readMesosAccess } from '../../adapters/mesos/access.ts';
 import { readInventory } from '../../adapters/mesos/operator.ts';
 import type { DaemonContext, Feature } from '../context.ts';
-import { isLeaked, isUnaccounted } from '../../domain/leaked-endpoints.ts';
+import { isLeaked, isUnaccounted } from '../../domain/containers/leaked-endpoints.ts';
 
 const intervalMs = 20_000;
 const probeTimeoutMs = 2_000;

@@ -2,8 +2,8 @@ import { checkAccess, configuredAccess, requirePasswordFile } from '../../adapte
 import { createBackup, listBackups } from '../../api/routes/backups.ts';
 import { RegentError } from '../../domain/errors.ts';
 import { durationMs } from '../../domain/settings/units.ts';
-import { isOperational } from '../../domain/status.ts';
-import { parseTimeOfDay } from '../../domain/time-of-day.ts';
+import { isOperational } from '../../domain/monitoring/status.ts';
+import { parseTimeOfDay } from '../../domain/backup/time-of-day.ts';
 import { historyIn } from '../backup/history.ts';
 import { BackupScheduler, type BackupJob } from '../backup/scheduler.ts';
 import type { Feature } from '../context.ts';

@@ -2,7 +2,7 @@ import { waitFor } from 'xstate';
 import { getDescription, getStatus, sendOrder, tearDown } from '../../api/routes/cluster.ts';
 import { describeApi } from '../../api/openapi.ts';
 import { RegentError, UsageError } from '../../domain/errors.ts';
-import { parseOperatorCommand, type OperatorCommand } from '../../domain/operator-commands.ts';
+import { parseOperatorCommand, type OperatorCommand } from '../../domain/changes/operator-commands.ts';
 import type { ClusterTag } from '../../machines/cluster/context.ts';
 import { limits } from '../../machines/limits.ts';
 import type { Feature } from '../context.ts';

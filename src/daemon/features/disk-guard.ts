@@ -3,7 +3,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { ConnectionPool } from '../../adapters/ssh/pool.ts';
 import { script } from '../../adapters/ssh/scripts.ts';
 import type { Feature } from '../context.ts';
-import { defaultMinFreeMib, unfitForJupyter, type DiskUsage } from '../../domain/disk-guard.ts';
+import { defaultMinFreeMib, unfitForJupyter, type DiskUsage } from '../../domain/containers/disk-guard.ts';
 import { createDiskGuard, diskCheckEveryMs } from '../../machines/cluster/disk-guard.ts';
 import type { Node } from '../../ports/node-shell.ts';
 

@@ -3,7 +3,7 @@ import { recordingLines } from '#inspector/recording.ts';
 import { getHistory, getIncidentRecording } from '../../api/routes/failovers.ts';
 import { UsageError, errorMessageOf } from '../../domain/errors.ts';
 import { createEvent } from '../../domain/events/catalog.ts';
-import { incidentOf } from '../../domain/incidents.ts';
+import { incidentOf } from '../../domain/monitoring/incidents.ts';
 import { withTimeout } from '../../util/wait.ts';
 import type { Feature } from '../context.ts';
 import { FailoverStore } from '../history/store.ts';

@@ -1,8 +1,8 @@
 /** Metrics and readiness. Neither does any work until it is requested. */
 import { probeGateway } from '../../adapters/readiness.ts';
 import { getMetrics, getReadiness } from '../../api/routes/monitoring.ts';
-import { metricsPorts } from '../../domain/metrics-ports.ts';
-import { unready } from '../../domain/readiness.ts';
+import { metricsPorts } from '../../domain/monitoring/metrics-ports.ts';
+import { unready } from '../../domain/monitoring/readiness.ts';
 import { serveMetrics } from '../../util/metrics-server.ts';
 import { sharedResult } from '../../util/shared-result.ts';
 import type { Feature } from '../context.ts';

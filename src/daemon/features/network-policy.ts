@@ -2,7 +2,7 @@
 import type { AttachedContainer } from '../../adapters/calico/container-endpoints.ts';
 import { reconcileIsolation } from '../../adapters/calico/isolation.ts';
 import type { DaemonContext, Feature } from '../context.ts';
-import type { ContainerReports } from '../../domain/container-reports.ts';
+import type { ContainerReports } from '../../domain/containers/container-reports.ts';
 import { controlPlaneOf } from '../../provision/control-plane.ts';
 import { onSnapshot } from '../cluster-logic.ts';
 

@@ -1,6 +1,6 @@
 /** Reports to the serving Jupyter, for its status bar. The reports also show that the daemon is alive, so they continue during a pause. */
 import { setTimeout as delay } from 'node:timers/promises';
-import type { Replicas } from '../../domain/daemon-report.ts';
+import type { Replicas } from '../../domain/jupyter/daemon-report.ts';
 import type { Node } from '../../ports/node-shell.ts';
 import type { Feature } from '../context.ts';
 import { storedNodesReader } from '../stored-nodes.ts';

@@ -1,7 +1,7 @@
 import { waitFor } from 'xstate';
 import { startSwitchover } from '../../api/routes/failovers.ts';
 import { RegentError } from '../../domain/errors.ts';
-import { findContainer } from '../../domain/find-container.ts';
+import { findContainer } from '../../domain/containers/find-container.ts';
 import type { ClusterEvent } from '../../machines/cluster/context.ts';
 import { switchoverObstacle } from '../../machines/cluster/switchover.ts';
 import { limits } from '../../machines/limits.ts';

@@ -1,6 +1,6 @@
 /** The failover history in the infra etcd. It is stored like a secret, because those outlive `down`, and earlier releases keep them. */
 import { setTimeout as delay } from 'node:timers/promises';
-import { withFailovers, type Failover } from '../../domain/failovers.ts';
+import { withFailovers, type Failover } from '../../domain/monitoring/failovers.ts';
 import { Queues } from '../../domain/queues.ts';
 import type { ClusterStore } from '../../ports/cluster-store.ts';
 import type { Tokens } from '../tokens.ts';

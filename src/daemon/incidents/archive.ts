@@ -2,7 +2,7 @@
 import { gunzipSync, gzipSync } from 'node:zlib';
 import { RegentError } from '../../domain/errors.ts';
 import { optionalFormats, requireKnownFormat } from '../../domain/formats.ts';
-import { incidentLimits, withIncident, type Incident } from '../../domain/incidents.ts';
+import { incidentLimits, withIncident, type Incident } from '../../domain/monitoring/incidents.ts';
 import type { IncidentRecord, IncidentStore } from '../../ports/incident-store.ts';
 
 const hourMs = 3_600_000;

@@ -2,7 +2,7 @@
 import type { Feed } from '#inspector/feed.ts';
 import type { Seq } from '#inspector/feed-format.ts';
 import { recordingLines } from '#inspector/recording.ts';
-import { incidentLimits } from '../../domain/incidents.ts';
+import { incidentLimits } from '../../domain/monitoring/incidents.ts';
 import { chunkOf, chunksIn, chunksWithin } from './chunks.ts';
 
 const maxBytes = incidentLimits.recordingBytes;

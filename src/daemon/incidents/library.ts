@@ -2,7 +2,7 @@
 import type { Archive } from '#inspector/archive.ts';
 import type { Clock } from '#inspector/clock.ts';
 import type { Feed } from '#inspector/feed.ts';
-import type { Incident } from '../../domain/incidents.ts';
+import type { Incident } from '../../domain/monitoring/incidents.ts';
 import type { IncidentRecorder } from './recorder.ts';
 import { replayOf } from './replay.ts';
 

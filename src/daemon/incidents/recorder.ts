@@ -6,7 +6,7 @@ import type { Clock } from '#inspector/clock.ts';
 import type { Feed } from '#inspector/feed.ts';
 import type { FeedEvent, Seq } from '#inspector/feed-format.ts';
 import { recordingLines } from '#inspector/recording.ts';
-import type { Incident } from '../../domain/incidents.ts';
+import type { Incident } from '../../domain/monitoring/incidents.ts';
 import { Queues } from '../../domain/queues.ts';
 import { shownAsLeader } from '../../inspector/display-names.ts';
 import { clusterIn, routeIn, type ClusterFacts } from '../../inspector/facts.ts';

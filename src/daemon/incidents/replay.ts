@@ -5,7 +5,7 @@
 import { createFeed, type Feed, type NewEvent } from '#inspector/feed.ts';
 import type { FeedEvent, Json, KeyFrame, MachineDefinition, RecordingHeader } from '#inspector/feed-format.ts';
 import { emptyState, frameOf } from '#inspector/feed-state.ts';
-import type { Incident } from '../../domain/incidents.ts';
+import type { Incident } from '../../domain/monitoring/incidents.ts';
 import { clusterIn, gapCodes } from '../../inspector/facts.ts';
 import { isQuiet } from '../../inspector/health.ts';
 import { linesIn } from './chunks.ts';

@@ -1,8 +1,8 @@
 /** Derives an incident's cause, duration and downtime from the facts and log entries during it. It reads no clock. */
 import type { DecisionEvent } from '#inspector/feed-format.ts';
-import { keyOfFailover, type Failover } from '../../domain/failovers.ts';
-import { downtimeOf, endsDuring, takeoverCause, type Incident } from '../../domain/incidents.ts';
-import { nameAt } from '../../domain/naming.ts';
+import { keyOfFailover, type Failover } from '../../domain/monitoring/failovers.ts';
+import { downtimeOf, endsDuring, takeoverCause, type Incident } from '../../domain/monitoring/incidents.ts';
+import { nameAt } from '../../domain/containers/naming.ts';
 import type { ClusterFacts } from '../../inspector/facts.ts';
 import { isHealthy, isHeard } from '../../inspector/health.ts';
 import { quote } from '../../inspector/failovers/tracker.ts';

@@ -9,7 +9,7 @@ import { RegentError, UsageError } from '../../domain/errors.ts';
 import { definitionRules, idRule, isActive, jobDefaults, validated, type Job, type JobDefinition } from '../../domain/jobs/job.ts';
 import type { Ledger } from '../../domain/jobs/ledger.ts';
 import { checkSchedule, nextDueMs, patternOf, zoneNamed } from '../../domain/jobs/schedule.ts';
-import { fromJupyterRoot } from '../../domain/task-info.ts';
+import { fromJupyterRoot } from '../../domain/mesos/task-info.ts';
 import type { Node } from '../../ports/node-shell.ts';
 import type { Scheduler } from './scheduler.ts';
 

@@ -2,10 +2,10 @@
 import { EtcdClients } from '../../adapters/etcd/clients.ts';
 import { measureMember } from '../../adapters/etcd/measure.ts';
 import { healBacklog } from '../../adapters/heal-backlog.ts';
-import { etcdLimits } from '../../domain/etcd-limits.ts';
+import { etcdLimits } from '../../domain/etcd/etcd-limits.ts';
 import { catalog, eventCodes } from '../../domain/events/catalog.ts';
-import { rolloutPhases } from '../../domain/rollout.ts';
-import { isSubscribed } from '../../domain/status.ts';
+import { rolloutPhases } from '../../domain/changes/rollout.ts';
+import { isSubscribed } from '../../domain/monitoring/status.ts';
 import { version } from '../../util/installation.ts';
 import { Scrape } from '../../util/metrics-registry.ts';
 import { sharedResult } from '../../util/shared-result.ts';

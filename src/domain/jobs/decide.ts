@@ -7,7 +7,7 @@
  */
 import { RegentError } from '../errors.ts';
 import { createEvent, type RegentEvent } from '../events/catalog.ts';
-import type { ReachableNode } from '../observations.ts';
+import type { ReachableNode } from '../mesos/observations.ts';
 import { formatInstant, isActive, isProblem, jobLimits, pathRule, type Job, type JobRun } from './job.ts';
 import { Ledger } from './ledger.ts';
 import { applyRequest, type JobRequest } from './requests.ts';

@@ -1,6 +1,6 @@
 /** Kinds of setting values that name hosts and addresses. */
 import { isIpv4 } from '../../util/ipv4.ts';
-import { parseMasters } from '../masters.ts';
+import { parseMasters } from '../mesos/masters.ts';
 import { parseInspect, parseListen } from './addresses.ts';
 import type { ValueKind } from './spec.ts';
 import { anyCase, listOf, lowerCase, wholeNumber } from './values.ts';

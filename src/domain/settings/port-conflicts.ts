@@ -1,5 +1,5 @@
 import { UsageError } from '../errors.ts';
-import { metricsPorts } from '../metrics-ports.ts';
+import { metricsPorts } from '../monitoring/metrics-ports.ts';
 import { parseListen } from './addresses.ts';
 import type { Settings } from './table.ts';
 

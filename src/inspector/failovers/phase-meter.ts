@@ -1,4 +1,4 @@
-import type { FailoverPhase, Phases } from '../../domain/failovers.ts';
+import type { FailoverPhase, Phases } from '../../domain/monitoring/failovers.ts';
 
 /** Divides one outage into phases. */
 export class PhaseMeter {

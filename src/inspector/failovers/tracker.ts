@@ -1,8 +1,8 @@
 /** Derives the failover history's entries from what one daemon observes. It reads no clock. */
-import { eventsSince, recordEvent } from '../../domain/event-log.ts';
+import { eventsSince, recordEvent } from '../../domain/events/event-log.ts';
 import type { EventCode, RegentEvent } from '../../domain/events/catalog.ts';
-import type { Failover, FailoverPhase, JupyterHost } from '../../domain/failovers.ts';
-import type { EventLogEntry } from '../../domain/status.ts';
+import type { Failover, FailoverPhase, JupyterHost } from '../../domain/monitoring/failovers.ts';
+import type { EventLogEntry } from '../../domain/monitoring/status.ts';
 import { attributionWindowMs, DowntimeMeter, type RouteState } from '../downtime.ts';
 import { PhaseMeter } from './phase-meter.ts';
 

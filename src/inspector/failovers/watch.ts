@@ -1,10 +1,10 @@
 /** Feeds the cluster statechart's snapshots and events to a `FailoverTracker`. */
 import type { AnyActorRef, AnyMachineSnapshot } from 'xstate';
-import { reportOfTask } from '../../domain/container-reports.ts';
-import type { Failover, FailoverPhase, JupyterHost } from '../../domain/failovers.ts';
-import { hostOf, type JupyterRoute } from '../../domain/jupyter-route.ts';
+import { reportOfTask } from '../../domain/containers/container-reports.ts';
+import type { Failover, FailoverPhase, JupyterHost } from '../../domain/monitoring/failovers.ts';
+import { hostOf, type JupyterRoute } from '../../domain/jupyter/jupyter-route.ts';
 import type { RegentEvent } from '../../domain/events/catalog.ts';
-import type { NameTable } from '../../domain/naming.ts';
+import type { NameTable } from '../../domain/containers/naming.ts';
 import type { ClusterSnapshot as Snapshot } from '../cluster-facts.ts';
 import { FailoverTracker, type LastSeen } from './tracker.ts';
 

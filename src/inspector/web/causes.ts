@@ -7,7 +7,7 @@ import { isRecord } from '#inspector/is-record.ts';
 import type { Cause } from '#inspector/web/model/cause.ts';
 import type { Store } from '#inspector/web/model/store.ts';
 import { storyOf } from '#inspector/web/model/story-lines.ts';
-import { taskIdsIn } from '../../domain/container-labels.ts';
+import { taskIdsIn } from '../../domain/containers/container-labels.ts';
 import type { EventCode } from '../../domain/events/catalog.ts';
 import { fromLegacySentence } from '../../domain/events/legacy.ts';
 import { clusterAt } from './cluster-at.ts';

@@ -1,6 +1,6 @@
 /** The Cluster view: agents with their containers, the leader, pending waits and recent events at the selected moment. */
 import { memo, type ReactNode } from 'react';
-import { withContainerLabels } from '../../domain/container-labels.ts';
+import { withContainerLabels } from '../../domain/containers/container-labels.ts';
 import { routeIn, type ClusterFacts, type ContainerFacts } from '../facts.ts';
 import type { Json } from '#inspector/feed-format.ts';
 import { clusterAt } from './cluster-at.ts';

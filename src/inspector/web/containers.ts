@@ -1,8 +1,8 @@
 /** Status labels and colours for containers. */
 import type { StateWords } from '#inspector/state-words.ts';
 import { standingIn, type Standing } from '#inspector/web/model/waiting.ts';
-import { containerLabel } from '../../domain/container-labels.ts';
-import { holderOf } from '../../domain/naming.ts';
+import { containerLabel } from '../../domain/containers/container-labels.ts';
+import { holderOf } from '../../domain/containers/naming.ts';
 import type { ClusterFacts, ContainerFacts } from '../facts.ts';
 
 export type Tone = StateWords['tone'];

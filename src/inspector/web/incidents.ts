@@ -3,8 +3,8 @@
  * feed's facts and event log.
  */
 import { attributionWindowMs, DowntimeMeter, type RouteState } from '../downtime.ts';
-import { keyOfFailover, type Failover } from '../../domain/failovers.ts';
-import { downtimeOf, endsDuring, takeoverCause, withTakeover } from '../../domain/incidents.ts';
+import { keyOfFailover, type Failover } from '../../domain/monitoring/failovers.ts';
+import { downtimeOf, endsDuring, takeoverCause, withTakeover } from '../../domain/monitoring/incidents.ts';
 import { gapCodes, routeIn, type ClusterFacts, type ContainerFacts } from '../facts.ts';
 import type { DecisionEvent, Seq } from '#inspector/feed-format.ts';
 import { clusterAt } from './cluster-at.ts';

@@ -1,7 +1,7 @@
 /** Replaces actor names and task ids with the labels that their containers had at the time. */
 import type { DecisionEvent } from '#inspector/feed-format.ts';
 import type { Store } from '#inspector/web/model/store.ts';
-import { withContainerLabels } from '../../domain/container-labels.ts';
+import { withContainerLabels } from '../../domain/containers/container-labels.ts';
 import { clusterAt } from './cluster-at.ts';
 import { labelOf } from './containers.ts';
 

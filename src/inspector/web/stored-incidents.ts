@@ -1,6 +1,6 @@
 import { useEffect, useState } from 'react';
 import { session } from '#inspector/web/session.ts';
-import type { Incident as StoredIncident } from '../../domain/incidents.ts';
+import type { Incident as StoredIncident } from '../../domain/monitoring/incidents.ts';
 
 const refreshEveryMs = 5_000;
 

@@ -1,7 +1,7 @@
 /** Shows where a failover's downtime went, as the daemon measured it. */
 import { sayDuration } from '#inspector/web/model/say.ts';
 import { session } from '#inspector/web/session.ts';
-import { failoverPhases, type Failover, type FailoverPhase } from '../../domain/failovers.ts';
+import { failoverPhases, type Failover, type FailoverPhase } from '../../domain/monitoring/failovers.ts';
 import { around } from './open-incident.ts';
 
 const labels: Readonly<Record<FailoverPhase | 'detection', readonly [name: string, meaning: string]>> = {

@@ -3,7 +3,7 @@
  * at once to the serving Jupyter of another cluster.
  */
 import { enqueueActions, setup } from 'xstate';
-import type { LeaseProof } from '../../domain/lease-proof.ts';
+import type { LeaseProof } from '../../domain/jupyter/lease-proof.ts';
 import { speech, type MessageOf, type Outcome } from './messages.ts';
 import { servingSteps, stepMs } from './rules.ts';
 

@@ -3,9 +3,9 @@
  * messages to the infra etcd, and its effects on containers complete when the lab sends `jupyter.done`.
  */
 import { enqueueActions, initialTransition, setup, transition, type AnyMachineSnapshot, type EventObject } from 'xstate';
-import type { JupyterRoute } from '../../domain/jupyter-route.ts';
-import { closing, jupyterPort, opening } from '../../domain/jupyter-route.ts';
-import type { ReachableNode } from '../../domain/observations.ts';
+import type { JupyterRoute } from '../../domain/jupyter/jupyter-route.ts';
+import { closing, jupyterPort, opening } from '../../domain/jupyter/jupyter-route.ts';
+import type { ReachableNode } from '../../domain/mesos/observations.ts';
 import { gatewayMachine } from '../../machines/gateway.machine.ts';
 import { routeActorIds, type GatewayContext as CoreContext } from '../../machines/gateway/setup.ts';
 import { runningTimers } from '../engine/world.ts';

@@ -1,5 +1,5 @@
 /** The routing lab with containers that prove their serving lease, so that the gateway can enter failsafe mode. */
-import { isFailsafe } from '../../domain/route-follower.ts';
+import { isFailsafe } from '../../domain/jupyter/route-follower.ts';
 import type { Property } from '../engine/lab.ts';
 import type { World } from '../engine/world.ts';
 import { containersId, containersMachine, listenerAt, proofAt, type ContainersContext } from './containers.machine.ts';

@@ -3,7 +3,7 @@
  * stored timestamps shift back as time passes, so that the search merges states that differ only in absolute time.
  */
 import { enqueueActions, setup } from 'xstate';
-import { trustMarginMs, wakeAtMs, type FollowerInput, type Following } from '../../domain/route-follower.ts';
+import { trustMarginMs, wakeAtMs, type FollowerInput, type Following } from '../../domain/jupyter/route-follower.ts';
 import { containersId } from './containers.machine.ts';
 import { speech, type Channel, type RouteMessage, type MessageOf, type Outcome } from './messages.ts';
 import { leaseTtlMs, newFollowing, servingSteps, shippedRules, stepMs, type Rules } from './rules.ts';

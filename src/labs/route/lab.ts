@@ -1,7 +1,7 @@
 /** The routing lab: its nodes (daemons, the infra etcd and gateways), their invariants, and how their state is displayed. */
 import type { AnyMachineSnapshot } from 'xstate';
-import { isFailsafe } from '../../domain/route-follower.ts';
-import type { JupyterRoute } from '../../domain/jupyter-route.ts';
+import { isFailsafe } from '../../domain/jupyter/route-follower.ts';
+import type { JupyterRoute } from '../../domain/jupyter/jupyter-route.ts';
 import type { Lab, Property } from '../engine/lab.ts';
 import { everyNode, type Move, type World } from '../engine/world.ts';
 import { containersId, type ContainersContext } from './containers.machine.ts';

@@ -1,7 +1,7 @@
 /** The messages of the routing lab. */
-import type { FollowerCommand, FollowerInput } from '../../domain/route-follower.ts';
-import type { JupyterRoute } from '../../domain/jupyter-route.ts';
-import type { LeaseProof } from '../../domain/lease-proof.ts';
+import type { FollowerCommand, FollowerInput } from '../../domain/jupyter/route-follower.ts';
+import type { JupyterRoute } from '../../domain/jupyter/jupyter-route.ts';
+import type { LeaseProof } from '../../domain/jupyter/lease-proof.ts';
 
 /** A gateway can have two requests pending: `ask` for its lease or the route, and `put` for its report. */
 export type Channel = 'ask' | 'put';

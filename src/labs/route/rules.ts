@@ -1,7 +1,7 @@
 /** The production functions that the lab's nodes use. A mutant replaces one of them. */
-import { initialFollowerState, follow, isOverdue, trustMarginMs } from '../../domain/route-follower.ts';
-import { isClosureConfirmed, mayReplace, parseRoute } from '../../domain/jupyter-route.ts';
-import { isProofFor } from '../../domain/lease-proof.ts';
+import { initialFollowerState, follow, isOverdue, trustMarginMs } from '../../domain/jupyter/route-follower.ts';
+import { isClosureConfirmed, mayReplace, parseRoute } from '../../domain/jupyter/jupyter-route.ts';
+import { isProofFor } from '../../domain/jupyter/lease-proof.ts';
 
 /** The length of the serving lease in time steps. */
 export const servingSteps = 2;

@@ -1,7 +1,7 @@
 /** The infra etcd as a lab node: the route, the active daemon, and the gateways' leases and reports. */
 import { enqueueActions, setup } from 'xstate';
-import type { FollowerInput } from '../../domain/route-follower.ts';
-import { isSameRoute, type JupyterRoute, type GatewayReport } from '../../domain/jupyter-route.ts';
+import type { FollowerInput } from '../../domain/jupyter/route-follower.ts';
+import { isSameRoute, type JupyterRoute, type GatewayReport } from '../../domain/jupyter/jupyter-route.ts';
 import { speech, type RouteMessage, type MessageOf, type Outcome } from './messages.ts';
 import { leaseSteps, leaseTtlMs, shippedRules, type Rules } from './rules.ts';
 

@@ -1,9 +1,9 @@
 /** The cluster's setup with all named actions and guards. Each region is built from it. */
-import { hasOnlyUnreachableMembers, isEveryMemberDead, possibleMembers, stillHealthy } from '../../domain/container-reports.ts';
+import { hasOnlyUnreachableMembers, isEveryMemberDead, possibleMembers, stillHealthy } from '../../domain/containers/container-reports.ts';
 import { createEvent } from '../../domain/events/catalog.ts';
-import { isSameRoster } from '../../domain/kernel-lease.ts';
-import { avoidedAgents } from '../../domain/launch-failures.ts';
-import { canLose, isMajorityDead, quorum } from '../../domain/membership.ts';
+import { isSameRoster } from '../../domain/jupyter/kernel-lease.ts';
+import { avoidedAgents } from '../../domain/mesos/launch-failures.ts';
+import { canLose, isMajorityDead, quorum } from '../../domain/etcd/membership.ts';
 import { reasonOf } from '../slots.ts';
 import { containersActions } from './containers.actions.ts';
 import { desiredNames, isFailingOver, isFormed, nodesToAudit, nodesToPublish, type ClusterContext, type On } from './context.ts';

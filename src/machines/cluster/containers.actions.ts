@@ -1,8 +1,15 @@
 /** Actions that span all containers: spawning their actors, forwarding their reports and authorizing kills. */
-import { rememberAddresses } from '../../domain/addresses.ts';
-import { etcdEndpoints, isSeeding, presentNodes, sparedMembers, stillHealthy, wantedMembers } from '../../domain/container-reports.ts';
-import { canLose, isMemberOf, type ListedMember } from '../../domain/membership.ts';
-import { emptyNames } from '../../domain/naming.ts';
+import { rememberAddresses } from '../../domain/containers/addresses.ts';
+import {
+  etcdEndpoints,
+  isSeeding,
+  presentNodes,
+  sparedMembers,
+  stillHealthy,
+  wantedMembers,
+} from '../../domain/containers/container-reports.ts';
+import { canLose, isMemberOf, type ListedMember } from '../../domain/etcd/membership.ts';
+import { emptyNames } from '../../domain/containers/naming.ts';
 import { containerId, containerInputs, containerOf, interruptedBootstrapMembers, isFormed, votersOf, type On } from './context.ts';
 import { assignWith, cluster, enqueueWith } from './setup.ts';
 

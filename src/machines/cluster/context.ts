@@ -1,21 +1,27 @@
 /** The context of the cluster statechart, and values derived from it. */
-import { initialRoute } from '../../domain/jupyter-route.ts';
-import { type Addresses } from '../../domain/addresses.ts';
-import { possibleMembers, presentContainers, presentNodes, reportOfTask, type ContainerReports } from '../../domain/container-reports.ts';
-import { renderHostsTable } from '../../domain/hosts-table.ts';
-import type { Roster } from '../../domain/kernel-lease.ts';
-import type { KernelPlacement, PlannedCause } from '../../domain/kernels.ts';
-import type { LaunchFailuresByAgent } from '../../domain/launch-failures.ts';
-import type { Leader } from '../../domain/leadership.ts';
-import { initialMembersAfterLoss, type ListedMember } from '../../domain/membership.ts';
-import { emptyNames, holderOf, nextNames, resizeNames, type NameTable } from '../../domain/naming.ts';
-import type { ReachableNode } from '../../domain/observations.ts';
-import { defaultCommands, type OperatorCommand, type StoredCommands } from '../../domain/operator-commands.ts';
-import type { InverseOffer, Need, PlacementOffer } from '../../domain/placement.ts';
-import type { OnQuorumLoss } from '../../domain/quorum-recovery.ts';
-import type { ContainerSpec } from '../../domain/container-spec.ts';
-import { launchSpec, type Rollout, type RolloutView } from '../../domain/rollout.ts';
-import type { Snapshot } from '../../domain/snapshots.ts';
+import { initialRoute } from '../../domain/jupyter/jupyter-route.ts';
+import { type Addresses } from '../../domain/containers/addresses.ts';
+import {
+  possibleMembers,
+  presentContainers,
+  presentNodes,
+  reportOfTask,
+  type ContainerReports,
+} from '../../domain/containers/container-reports.ts';
+import { renderHostsTable } from '../../domain/containers/hosts-table.ts';
+import type { Roster } from '../../domain/jupyter/kernel-lease.ts';
+import type { KernelPlacement, PlannedCause } from '../../domain/jupyter/kernels.ts';
+import type { LaunchFailuresByAgent } from '../../domain/mesos/launch-failures.ts';
+import type { Leader } from '../../domain/etcd/leadership.ts';
+import { initialMembersAfterLoss, type ListedMember } from '../../domain/etcd/membership.ts';
+import { emptyNames, holderOf, nextNames, resizeNames, type NameTable } from '../../domain/containers/naming.ts';
+import type { ReachableNode } from '../../domain/mesos/observations.ts';
+import { defaultCommands, type OperatorCommand, type StoredCommands } from '../../domain/changes/operator-commands.ts';
+import type { InverseOffer, Need, PlacementOffer } from '../../domain/mesos/placement.ts';
+import type { OnQuorumLoss } from '../../domain/etcd/quorum-recovery.ts';
+import type { ContainerSpec } from '../../domain/containers/container-spec.ts';
+import { launchSpec, type Rollout, type RolloutView } from '../../domain/changes/rollout.ts';
+import type { Snapshot } from '../../domain/etcd/snapshots.ts';
 import type { StoredCluster } from '../../ports/cluster-store.ts';
 import type { ContainerInput } from '../container/context.ts';
 import type {

@@ -7,7 +7,7 @@ import {
   type DiskUsage,
   type Leadership,
   type Management,
-} from '../../domain/disk-guard.ts';
+} from '../../domain/containers/disk-guard.ts';
 import type { RegentEvent } from '../../domain/events/catalog.ts';
 import type { ClusterContext, ClusterEvent, ClusterTag } from './context.ts';
 import { canSpareMember } from './maintenance.actions.ts';

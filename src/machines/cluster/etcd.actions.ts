@@ -1,7 +1,7 @@
 /** Actions for the cluster etcd: starting members, recording the members and the leader, and notifying the other actors. */
-import { etcdEndpoints, isProvisioned, reportOfTask } from '../../domain/container-reports.ts';
+import { etcdEndpoints, isProvisioned, reportOfTask } from '../../domain/containers/container-reports.ts';
 import { createEvent } from '../../domain/events/catalog.ts';
-import { isMemberOf } from '../../domain/membership.ts';
+import { isMemberOf } from '../../domain/etcd/membership.ts';
 import type { ClusterToContainer } from '../events.ts';
 import { reported } from '../report.ts';
 import { containerId, containerOf, votersOf, type ClusterContext, type On } from './context.ts';

@@ -2,8 +2,8 @@
  * Handles a lost host without Mesos. A master reports an agent unreachable after 75 s, and a newly elected one after 10 minutes, so the
  * evidence comes from etcd.
  */
-import { reportOfTask, stillHealthy, type ContainerReport } from '../../domain/container-reports.ts';
-import { canLose } from '../../domain/membership.ts';
+import { reportOfTask, stillHealthy, type ContainerReport } from '../../domain/containers/container-reports.ts';
+import { canLose } from '../../domain/etcd/membership.ts';
 import { limits } from '../limits.ts';
 import { containerId, type ClusterContext, type On } from './context.ts';
 import { cluster, enqueueWith } from './setup.ts';

@@ -1,10 +1,10 @@
 /** Planned removals of containers, for a drain, a scale-down, a rollout or rebalancing. They start only while etcd is healthy. */
-import { reportOfTask, type ContainerReport } from '../../domain/container-reports.ts';
+import { reportOfTask, type ContainerReport } from '../../domain/containers/container-reports.ts';
 import { createEvent } from '../../domain/events/catalog.ts';
-import { penaltyOf } from '../../domain/launch-failures.ts';
-import { fits, type PlacementOffer } from '../../domain/placement.ts';
-import { isActive, replacementOrder } from '../../domain/rollout.ts';
-import { hasSharedAgent, nextMove, type Move } from '../../domain/spreading.ts';
+import { penaltyOf } from '../../domain/mesos/launch-failures.ts';
+import { fits, type PlacementOffer } from '../../domain/mesos/placement.ts';
+import { isActive, replacementOrder } from '../../domain/changes/rollout.ts';
+import { hasSharedAgent, nextMove, type Move } from '../../domain/mesos/spreading.ts';
 import { limits } from '../limits.ts';
 import { required } from '../params.ts';
 import { reported } from '../report.ts';

@@ -1,7 +1,7 @@
 /** Planned changes: draining, scaling, rebalancing, switchovers and the steps of a rollout. */
 import { and, assertEvent, assign, cancel, not, raise } from 'xstate';
 import { createEvent } from '../../domain/events/catalog.ts';
-import { drain, undrain, withKernelWait } from '../../domain/operator-commands.ts';
+import { drain, undrain, withKernelWait } from '../../domain/changes/operator-commands.ts';
 import { retryState } from '../delays.ts';
 import { required, withEvent } from '../params.ts';
 import { reportError, reportTimeout, reportWriteError } from '../report.ts';

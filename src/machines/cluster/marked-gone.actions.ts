@@ -1,5 +1,5 @@
 /** Containers whose agents an operator has marked gone. They may still run, and Mesos can neither kill them nor report their end. */
-import { reportOfTask } from '../../domain/container-reports.ts';
+import { reportOfTask } from '../../domain/containers/container-reports.ts';
 import { containerId, type On } from './context.ts';
 import { cluster, enqueueWith } from './setup.ts';
 

@@ -1,9 +1,9 @@
 /** The health of etcd's membership, and recovery from a lost quorum. */
 import { assertEvent } from 'xstate';
-import { etcdEndpoints, possibleMembers } from '../../domain/container-reports.ts';
+import { etcdEndpoints, possibleMembers } from '../../domain/containers/container-reports.ts';
 import { createEvent } from '../../domain/events/catalog.ts';
-import { type RecoveryResult } from '../../domain/membership.ts';
-import { emptyNames } from '../../domain/naming.ts';
+import { type RecoveryResult } from '../../domain/etcd/membership.ts';
+import { emptyNames } from '../../domain/containers/naming.ts';
 import { retryState } from '../delays.ts';
 import { reportError, reportTimeout, reportWriteError, reportWriteTimeout } from '../report.ts';
 import { clusterLabels as labels } from '../labels.ts';

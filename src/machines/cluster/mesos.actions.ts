@@ -1,10 +1,10 @@
 /** Actions for Mesos: using or declining offers, and routing status updates to the container actors. */
-import { afterAssignment, assignOffers } from '../../domain/offer-assignment.ts';
-import { reportOfTask } from '../../domain/container-reports.ts';
+import { afterAssignment, assignOffers } from '../../domain/mesos/offer-assignment.ts';
+import { reportOfTask } from '../../domain/containers/container-reports.ts';
 import { createEvent } from '../../domain/events/catalog.ts';
-import { avoidedAgents, penaltyOf, noteOutcome, agentAvoidedEvent } from '../../domain/launch-failures.ts';
-import type { PlacementOffer } from '../../domain/placement.ts';
-import { isOnTrial } from '../../domain/rollout.ts';
+import { avoidedAgents, penaltyOf, noteOutcome, agentAvoidedEvent } from '../../domain/mesos/launch-failures.ts';
+import type { PlacementOffer } from '../../domain/mesos/placement.ts';
+import { isOnTrial } from '../../domain/changes/rollout.ts';
 import { limits } from '../limits.ts';
 import { reported } from '../report.ts';
 import { containerId, isAgentSuspect, specToLaunch, type On } from './context.ts';

@@ -1,5 +1,5 @@
 /** The cluster's side of a rollout: it forwards commands and changes to the rollout actor, and records that actor's decisions. */
-import { isActive } from '../../domain/rollout.ts';
+import { isActive } from '../../domain/changes/rollout.ts';
 import { rolloutView, type On } from './context.ts';
 import { assignWith, cluster, enqueueWith } from './setup.ts';
 

@@ -1,6 +1,6 @@
 /** Derives the roster of the containers that may run kernels, and sends it to the child actors. */
-import type { ContainerReport } from '../../domain/container-reports.ts';
-import { isSameRoster, mayRunKernels, type Roster } from '../../domain/kernel-lease.ts';
+import type { ContainerReport } from '../../domain/containers/container-reports.ts';
+import { isSameRoster, mayRunKernels, type Roster } from '../../domain/jupyter/kernel-lease.ts';
 import type { ClusterContext } from './context.ts';
 import { avoidedByKernels } from './maintenance.actions.ts';
 import { cluster } from './setup.ts';

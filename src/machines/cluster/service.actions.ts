@@ -1,5 +1,5 @@
 /** Actions for hostnames and the route. The leader is named NAME-0, and the route points to its Jupyter. */
-import { nameChanges } from '../../domain/name-changes.ts';
+import { nameChanges } from '../../domain/containers/name-changes.ts';
 import { reported } from '../report.ts';
 import { desiredNames, type On } from './context.ts';
 import { assignWith, cluster, enqueueWith } from './setup.ts';

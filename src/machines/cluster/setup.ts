@@ -1,11 +1,11 @@
 /** The types that the cluster's statechart and its actions share, and the actors that it invokes. */
 import { assign, emit, enqueueActions, setup } from 'xstate';
 import { createEvent, type EventFields, type RegentEvent } from '../../domain/events/catalog.ts';
-import type { ConfirmedRecovery, RecoveryResult } from '../../domain/membership.ts';
-import type { NameTable } from '../../domain/naming.ts';
-import type { StoredCommands } from '../../domain/operator-commands.ts';
-import type { ReachableNode } from '../../domain/observations.ts';
-import type { OnQuorumLoss } from '../../domain/quorum-recovery.ts';
+import type { ConfirmedRecovery, RecoveryResult } from '../../domain/etcd/membership.ts';
+import type { NameTable } from '../../domain/containers/naming.ts';
+import type { StoredCommands } from '../../domain/changes/operator-commands.ts';
+import type { ReachableNode } from '../../domain/mesos/observations.ts';
+import type { OnQuorumLoss } from '../../domain/etcd/quorum-recovery.ts';
 import type { StoredCluster } from '../../ports/cluster-store.ts';
 import { certificatesMachine } from '../certificates.machine.ts';
 import { containerMachine } from '../container.machine.ts';

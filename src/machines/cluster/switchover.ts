@@ -1,7 +1,7 @@
 /** When an operator or the disk guard may move the leadership, and to which containers. */
-import { presentContainers, reportOfTask } from '../../domain/container-reports.ts';
-import { nameOf } from '../../domain/naming.ts';
-import { isActive } from '../../domain/rollout.ts';
+import { presentContainers, reportOfTask } from '../../domain/containers/container-reports.ts';
+import { nameOf } from '../../domain/containers/naming.ts';
+import { isActive } from '../../domain/changes/rollout.ts';
 import type { ClusterContext } from './context.ts';
 import { unfitToLead } from './maintenance.actions.ts';
 

@@ -1,11 +1,11 @@
 /** The context of a container's statechart, and its reports to the cluster. */
-import type { ContainerReport } from '../../domain/container-reports.ts';
+import type { ContainerReport } from '../../domain/containers/container-reports.ts';
 import type { RemovalCause } from '../../domain/events/container.ts';
-import type { Kernel } from '../../domain/kernels.ts';
-import type { ReachableNode } from '../../domain/observations.ts';
-import type { PlacementOffer } from '../../domain/placement.ts';
-import type { ContainerSpec } from '../../domain/container-spec.ts';
-import { incarnationOf, taskIdOf } from '../../domain/task-id.ts';
+import type { Kernel } from '../../domain/jupyter/kernels.ts';
+import type { ReachableNode } from '../../domain/mesos/observations.ts';
+import type { PlacementOffer } from '../../domain/mesos/placement.ts';
+import type { ContainerSpec } from '../../domain/containers/container-spec.ts';
+import { incarnationOf, taskIdOf } from '../../domain/mesos/task-id.ts';
 import type { LaunchIntent } from '../../ports/cluster-store.ts';
 import { limits } from '../limits.ts';
 import { required } from '../params.ts';

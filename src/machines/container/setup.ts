@@ -1,10 +1,10 @@
 /** The actors that a container's statechart invokes, its actions and its guards. */
 import { assign, sendParent, setup } from 'xstate';
-import type { ContainerReport } from '../../domain/container-reports.ts';
+import type { ContainerReport } from '../../domain/containers/container-reports.ts';
 import { type RegentEvent } from '../../domain/events/catalog.ts';
 import type { RemovalCause } from '../../domain/events/container.ts';
-import type { ReachableNode, TaskStatusUpdate } from '../../domain/observations.ts';
-import type { PlacementOffer } from '../../domain/placement.ts';
+import type { ReachableNode, TaskStatusUpdate } from '../../domain/mesos/observations.ts';
+import type { PlacementOffer } from '../../domain/mesos/placement.ts';
 import type { LaunchIntent } from '../../ports/cluster-store.ts';
 import type { Provisioned, ProvisionOptions } from '../../ports/node-shell.ts';
 import { delaysOf } from '../delays.ts';

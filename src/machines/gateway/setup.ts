@@ -2,9 +2,9 @@
 import { assign, enqueueActions, sendParent, setup } from 'xstate';
 import { backoffMs } from '../../domain/backoff.ts';
 import { createEvent, type RegentEvent } from '../../domain/events/catalog.ts';
-import { hostOf, type JupyterRoute, type OpenRoute } from '../../domain/jupyter-route.ts';
-import type { Roster } from '../../domain/kernel-lease.ts';
-import type { JupyterStopResult, JupyterFailure, JupyterProbeResult, ReachableNode } from '../../domain/observations.ts';
+import { hostOf, type JupyterRoute, type OpenRoute } from '../../domain/jupyter/jupyter-route.ts';
+import type { Roster } from '../../domain/jupyter/kernel-lease.ts';
+import type { JupyterStopResult, JupyterFailure, JupyterProbeResult, ReachableNode } from '../../domain/mesos/observations.ts';
 import { delaysOf } from '../delays.ts';
 import type { ClusterToGateway, GatewayToCluster } from '../events.ts';
 import { limits } from '../limits.ts';

@@ -1,9 +1,17 @@
 /** The context, actors, actions and guards of the rollout statechart. */
 import { assign, enqueueActions, sendParent, setup } from 'xstate';
 import { createEvent, type RegentEvent } from '../../domain/events/catalog.ts';
-import type { ReachableNode } from '../../domain/observations.ts';
-import { describeSpec } from '../../domain/container-spec.ts';
-import { isActive, isAdvancing, nextRollout, nextStep, type Rollout, type RolloutStep, type RolloutView } from '../../domain/rollout.ts';
+import type { ReachableNode } from '../../domain/mesos/observations.ts';
+import { describeSpec } from '../../domain/containers/container-spec.ts';
+import {
+  isActive,
+  isAdvancing,
+  nextRollout,
+  nextStep,
+  type Rollout,
+  type RolloutStep,
+  type RolloutView,
+} from '../../domain/changes/rollout.ts';
 import { delaysOf } from '../delays.ts';
 import type { ClusterToRollout, RolloutToCluster } from '../events.ts';
 import { limits } from '../limits.ts';

@@ -1,5 +1,5 @@
 /** Daemon faults (crashes, freezes, concurrent daemons) and operator commands. */
-import { drain, sizes, undrain } from '../../domain/operator-commands.ts';
+import { drain, sizes, undrain } from '../../domain/changes/operator-commands.ts';
 import type { SimWorld } from '../world.ts';
 import { forAWhile, type Fault } from './fault.ts';
 

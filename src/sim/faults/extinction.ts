@@ -1,5 +1,5 @@
 /** Faults that kill all or most etcd members, so that the cluster must be bootstrapped again or recovered. */
-import { quorum } from '../../domain/membership.ts';
+import { quorum } from '../../domain/etcd/membership.ts';
 import type { SimWorld } from '../world.ts';
 import type { Fault } from './fault.ts';
 

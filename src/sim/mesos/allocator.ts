@@ -1,5 +1,5 @@
 /** The simulated allocator. All of an agent's free resources go into one offer, to one framework at a time. */
-import type { PlacementOffer } from '../../domain/placement.ts';
+import type { PlacementOffer } from '../../domain/mesos/placement.ts';
 import type { Random } from '../random.ts';
 import type { VirtualClock } from '../virtual-clock.ts';
 import type { Framework, Master, SimAgent } from './model.ts';

@@ -1,6 +1,6 @@
 /** Types and helpers that the parts of the simulated Mesos share. */
-import type { SubscriptionEvent, TaskStatusUpdate, TaskPhase } from '../../domain/observations.ts';
-import { classifyTaskState } from '../../domain/task-states.ts';
+import type { SubscriptionEvent, TaskStatusUpdate, TaskPhase } from '../../domain/mesos/observations.ts';
+import { classifyTaskState } from '../../domain/mesos/task-states.ts';
 import type { Place } from '../network.ts';
 
 export const masterPlace = 'mesos';

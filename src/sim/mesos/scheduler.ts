@@ -1,6 +1,6 @@
 /** The client side of the scheduler API: a subscription with heartbeats, and the calls that require it. */
 import { RegentError, errorMessageOf } from '../../domain/errors.ts';
-import type { SubscriptionCommand, SubscriptionEvent } from '../../domain/observations.ts';
+import type { SubscriptionCommand, SubscriptionEvent } from '../../domain/mesos/observations.ts';
 import type { MesosScheduler, TaskInfo } from '../../ports/mesos.ts';
 import type { Network, Place } from '../network.ts';
 import { callTimeoutMs, masterPlace, type Framework, type Master, type Subscriber } from './model.ts';

@@ -1,5 +1,5 @@
 /** The event streams from the simulated master, one per framework. A stream can stall, break or be closed. */
-import type { SubscriptionEvent } from '../../domain/observations.ts';
+import type { SubscriptionEvent } from '../../domain/mesos/observations.ts';
 import type { Network } from '../network.ts';
 import type { VirtualClock } from '../virtual-clock.ts';
 import { masterPlace, type Framework, type Master } from './model.ts';

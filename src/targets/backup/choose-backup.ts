@@ -1,4 +1,4 @@
-import { isSameCluster, newestFirst, type Backup } from '../../domain/backups.ts';
+import { isSameCluster, newestFirst, type Backup } from '../../domain/backup/backups.ts';
 import { RegentError, UsageError } from '../../domain/errors.ts';
 import { describeBackup } from './format.ts';
 

@@ -1,4 +1,4 @@
-import type { Backup } from '../../domain/backups.ts';
+import type { Backup } from '../../domain/backup/backups.ts';
 
 export const formatTime = (atMs: number): string => `${new Date(atMs).toISOString().slice(0, 19)}Z`;
 

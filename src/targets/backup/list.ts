@@ -3,7 +3,7 @@ import { BackupRepository } from '../../adapters/backup/repository.ts';
 import { listBackups } from '../../api/routes/backups.ts';
 import type { Options } from '../../config/options.ts';
 import { sourcesOf } from '../../config/sources.ts';
-import type { Backup } from '../../domain/backups.ts';
+import type { Backup } from '../../domain/backup/backups.ts';
 import { RegentError } from '../../domain/errors.ts';
 import { readSettings } from '../../domain/settings.ts';
 import type { Target } from '../target.ts';

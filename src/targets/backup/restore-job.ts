@@ -7,7 +7,7 @@ import { markSecret } from '../../adapters/ssh/jobs.ts';
 import { accountsSecret, type Manifest } from '../../adapters/backup/manifest.ts';
 import type { BackupRepository } from '../../adapters/backup/repository.ts';
 import { restoreShare } from '../../adapters/backup/restore-share.ts';
-import type { Backup } from '../../domain/backups.ts';
+import type { Backup } from '../../domain/backup/backups.ts';
 import { replaceFile } from '../../util/files.ts';
 import { Progress, warn, type Output } from '../../util/output.ts';
 import { describeBackup, formatSize } from './format.ts';

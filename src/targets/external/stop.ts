@@ -1,7 +1,7 @@
 /** `down` for a cluster of `run`: its daemon saves the etcd keys, tears the framework down and exits. */
 import { tearDown } from '../../api/routes/cluster.ts';
 import { RegentError, UsageError, errorMessageOf } from '../../domain/errors.ts';
-import { isSubscribed } from '../../domain/status.ts';
+import { isSubscribed } from '../../domain/monitoring/status.ts';
 import { phasesOf, warn, type Output } from '../../util/output.ts';
 import { saveKeys } from '../operations/etcd-operations.ts';
 import { cannotStopDeployment } from '../operations/misplaced.ts';

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { accepts, brickProcess } from '../../provision/bricks.ts';
 import { agentFolders } from './agent-mounts.ts';
 import type { LocalAgent, LocalCluster } from './description.ts';
-import type { PartState } from '../../domain/part-state.ts';
+import type { PartState } from '../../domain/monitoring/part-state.ts';
 
 /** More than three replicas slow writes down for little gain in safety. */
 export const maxReplica = 3;

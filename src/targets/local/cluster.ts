@@ -2,7 +2,7 @@
 import { hasCode } from '../../api/errors.ts';
 import { getTokens, signSshKey } from '../../api/routes/access.ts';
 import { labUrlOfConfig } from '../../daemon/lab-url.ts';
-import type { NamedContainer } from '../../domain/find-container.ts';
+import type { NamedContainer } from '../../domain/containers/find-container.ts';
 import { apiCluster } from '../api-cluster.ts';
 import type { Cluster } from '../target.ts';
 import { localApi } from './access/api.ts';

@@ -2,9 +2,16 @@
 import { statfsSync } from 'node:fs';
 import { join } from 'node:path';
 import { createDockerEngine, type DockerEngine } from '../../adapters/docker/engine.ts';
-import { decideOnDisks, defaultMinFreeMib, isNews, largestWriter, type DiskDecision, type Management } from '../../domain/disk-guard.ts';
+import {
+  decideOnDisks,
+  defaultMinFreeMib,
+  isNews,
+  largestWriter,
+  type DiskDecision,
+  type Management,
+} from '../../domain/containers/disk-guard.ts';
 import type { ReportEvent } from '../../domain/events/catalog.ts';
-import { sizes } from '../../domain/operator-commands.ts';
+import { sizes } from '../../domain/changes/operator-commands.ts';
 import { poll } from '../../util/wait.ts';
 import { readStatus } from './access/api.ts';
 import { readConfig, socketPath } from './access/cluster-files.ts';

@@ -5,7 +5,7 @@ import { masterName } from './control-plane.ts';
 import type { LocalCluster } from './description.ts';
 import { mesosCredentials } from './mesos-credentials.ts';
 import { zooKeeperMode } from '../../provision/zookeeper.ts';
-import type { PartKind, PartState } from '../../domain/part-state.ts';
+import type { PartKind, PartState } from '../../domain/monitoring/part-state.ts';
 
 const probeTimeoutMs = 1_000;
 

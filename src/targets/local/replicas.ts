@@ -1,4 +1,4 @@
-import { replicasOf, type Replicas } from '../../domain/daemon-report.ts';
+import { replicasOf, type Replicas } from '../../domain/jupyter/daemon-report.ts';
 import { brickStates } from './bricks.ts';
 import { readDescription } from './description.ts';
 

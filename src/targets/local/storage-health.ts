@@ -6,7 +6,7 @@ import { servicesFolder, type LocalCluster } from './description.ts';
 import { notebookDirWarnings } from './notebook-dir/mount.ts';
 import { servicePid } from './services.ts';
 import { shareClients } from './share-clients.ts';
-import { describeOffline } from '../../domain/part-state.ts';
+import { describeOffline } from '../../domain/monitoring/part-state.ts';
 
 /** Offline bricks and configuration warnings. Takes at most a second and changes nothing. */
 export async function storageProblems(cluster: LocalCluster): Promise<readonly string[]> {

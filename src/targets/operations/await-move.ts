@@ -1,7 +1,7 @@
 import type { ApiClient } from '../../api/client.ts';
 import { getHistory } from '../../api/routes/failovers.ts';
-import type { Failover } from '../../domain/failovers.ts';
-import type { ClusterStatus } from '../../domain/status.ts';
+import type { Failover } from '../../domain/monitoring/failovers.ts';
+import type { ClusterStatus } from '../../domain/monitoring/status.ts';
 import type { Countdown } from './deadline.ts';
 
 export interface Moved {

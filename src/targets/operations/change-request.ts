@@ -1,5 +1,5 @@
 /** The change that an `apply` command line requests. */
-import type { Change, ChangePlan } from '../../domain/changes.ts';
+import type { Change, ChangePlan } from '../../domain/changes/changes.ts';
 import { UsageError } from '../../domain/errors.ts';
 import { readSettings, settingSpecs, type Settings, type SettingSource } from '../../domain/settings.ts';
 import type { Options } from '../../config/options.ts';

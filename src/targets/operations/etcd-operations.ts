@@ -1,12 +1,12 @@
 /** Starts operations on the containers' etcd, and follows them by their event codes. */
 import type { ApiClient } from '../../api/client.ts';
 import { unknownOutcome } from '../../api/errors.ts';
-import { eventsSince } from '../../domain/event-log.ts';
+import { eventsSince } from '../../domain/events/event-log.ts';
 import { RegentError } from '../../domain/errors.ts';
 import type { EventCode } from '../../domain/events/catalog.ts';
-import type { OperatorCommand } from '../../domain/operator-commands.ts';
-import type { Snapshot } from '../../domain/snapshots.ts';
-import type { ClusterStatus, EventLogEntry } from '../../domain/status.ts';
+import type { OperatorCommand } from '../../domain/changes/operator-commands.ts';
+import type { Snapshot } from '../../domain/etcd/snapshots.ts';
+import type { ClusterStatus, EventLogEntry } from '../../domain/monitoring/status.ts';
 import type { Countdown } from './deadline.ts';
 
 const finalSnapshotDeadline = { timeoutMs: 180_000 };

@@ -1,8 +1,8 @@
 /** Follows an operation that removes containers, and reports what happens to their kernels. */
 import type { ApiClient } from '../../api/client.ts';
 import type { EventCode } from '../../domain/events/catalog.ts';
-import { maxKernelWaitMs } from '../../domain/kernels.ts';
-import type { ClusterStatus } from '../../domain/status.ts';
+import { maxKernelWaitMs } from '../../domain/jupyter/kernels.ts';
+import type { ClusterStatus } from '../../domain/monitoring/status.ts';
 import type { Options } from '../../config/options.ts';
 import { warn, type Output } from '../../util/output.ts';
 import { countdownOf, timeoutMsOf } from './deadline.ts';

@@ -1,9 +1,9 @@
 /** `chaos kill-leader` for a cluster that runs on other machines. It needs only the daemon's API, and works with every engine. */
 import { getHistory } from '../../api/routes/failovers.ts';
-import { hostnamesByTask } from '../../domain/container-labels.ts';
+import { hostnamesByTask } from '../../domain/containers/container-labels.ts';
 import { RegentError } from '../../domain/errors.ts';
-import { isActive } from '../../domain/rollout.ts';
-import { isOperational, type ClusterStatus } from '../../domain/status.ts';
+import { isActive } from '../../domain/changes/rollout.ts';
+import { isOperational, type ClusterStatus } from '../../domain/monitoring/status.ts';
 import type { RoundSummary } from '../../verify/chaos/round.ts';
 import { loginTo, withLogin } from '../ssh/login.ts';
 import type { ChaosRequest, Cluster } from '../target.ts';

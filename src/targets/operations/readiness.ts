@@ -1,7 +1,7 @@
 import { probeGateway } from '../../adapters/readiness.ts';
 import { hasCode } from '../../api/errors.ts';
 import { getReadiness } from '../../api/routes/monitoring.ts';
-import { readinessTimeoutMs, type Readiness } from '../../domain/readiness.ts';
+import { readinessTimeoutMs, type Readiness } from '../../domain/monitoring/readiness.ts';
 import type { Cluster } from '../target.ts';
 
 /**

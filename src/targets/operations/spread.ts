@@ -1,6 +1,6 @@
 /** Asks the daemon to rebalance containers that share an agent, and waits until it has finished. */
 import type { ApiClient } from '../../api/client.ts';
-import { isOperational, type ClusterStatus } from '../../domain/status.ts';
+import { isOperational, type ClusterStatus } from '../../domain/monitoring/status.ts';
 import { limits } from '../../machines/limits.ts';
 import type { KernelWaitRequest, Until } from './kernel-wait.ts';
 

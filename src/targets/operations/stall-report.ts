@@ -1,6 +1,6 @@
 /** Reports what an operation waits for, so that a command never stalls silently. */
 import type { EventCode } from '../../domain/events/catalog.ts';
-import type { ClusterStatus } from '../../domain/status.ts';
+import type { ClusterStatus } from '../../domain/monitoring/status.ts';
 import { warn, type Output } from '../../util/output.ts';
 
 /** Shorter waits are part of every replacement. */

@@ -1,5 +1,5 @@
 /** Tears down a cluster's Mesos framework through its daemon, and reports how far that got. */
-import { isSubscribed, type ClusterStatus } from '../../domain/status.ts';
+import { isSubscribed, type ClusterStatus } from '../../domain/monitoring/status.ts';
 import { poll } from '../../util/wait.ts';
 
 export interface RunningDaemon {

@@ -2,7 +2,7 @@
 import { verifyCluster } from '../../api/routes/diagnostics.ts';
 import { getHosts } from '../../api/routes/hosts.ts';
 import type { Feature } from '../../daemon/context.ts';
-import { replicasOf, type Replicas } from '../../domain/daemon-report.ts';
+import { replicasOf, type Replicas } from '../../domain/jupyter/daemon-report.ts';
 import { controlHosts } from './deployment.ts';
 import { usesGluster } from './parts/gluster/layout.ts';
 import { deployedNetworksReader } from './deployed-networks.ts';
@@ -11,7 +11,7 @@ import { overMesh } from './host-service/mesh-channel.ts';
 import { askHost } from './protocol.ts';
 import { surveyHosts } from './host-service/survey.ts';
 import { readPlacement } from './host-service/this-host.ts';
-import { holdersOf, isRedundant } from '../../domain/host-health.ts';
+import { holdersOf, isRedundant } from '../../domain/monitoring/host-health.ts';
 import { Queues } from '../../domain/queues.ts';
 import { sharedResult } from '../../util/shared-result.ts';
 import { jupyterUrl } from './access/jupyter-url.ts';

@@ -7,7 +7,7 @@ import type { Duplex, Readable, Writable } from 'node:stream';
 import { decodeError, encodeError } from '../../api/errors.ts';
 import type { Verification } from '../../api/routes/diagnostics.ts';
 import { RegentError } from '../../domain/errors.ts';
-import type { HostReport } from '../../domain/host-health.ts';
+import type { HostReport } from '../../domain/monitoring/host-health.ts';
 import type { RunningContainer } from '../../ports/container-engine.ts';
 import type { Finding } from '../../provision/checks/result.ts';
 import type { Host } from './deployment.ts';

@@ -1,6 +1,6 @@
 /** The OpenSSH client configuration for a cluster. It names no address, so it stays valid when containers are replaced. */
 import { UsageError } from '../../domain/errors.ts';
-import { sizes } from '../../domain/operator-commands.ts';
+import { sizes } from '../../domain/changes/operator-commands.ts';
 import { shellQuote } from '../../util/shell.ts';
 
 export interface SshConfig {

@@ -12,7 +12,7 @@ import { splice } from '../../api/splice.ts';
 import { RegentError, errorMessageOf } from '../../domain/errors.ts';
 import { withTerminal } from '../../util/interactive.ts';
 import { openSshTunnel } from '../../api/routes/access.ts';
-import { findRunningContainer, type NamedContainer } from '../../domain/find-container.ts';
+import { findRunningContainer, type NamedContainer } from '../../domain/containers/find-container.ts';
 import type { Cluster } from '../target.ts';
 
 const connectTimeoutMs = 5_000;

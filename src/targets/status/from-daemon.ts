@@ -1,7 +1,7 @@
 import type { ApiClient } from '../../api/client.ts';
 import { getHosts } from '../../api/routes/hosts.ts';
-import { deploymentProblems } from '../../domain/host-health.ts';
-import type { ClusterStatus } from '../../domain/status.ts';
+import { deploymentProblems } from '../../domain/monitoring/host-health.ts';
+import type { ClusterStatus } from '../../domain/monitoring/status.ts';
 import { version as packageVersion } from '../../util/installation.ts';
 import { sharedResult } from '../../util/shared-result.ts';
 import type { StatusReport } from './report.ts';

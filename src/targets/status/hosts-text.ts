@@ -1,6 +1,6 @@
 /** The lines that `status` adds for a deployment. */
-import { holdersOf, isRedundant, standInNotice, type DeploymentStatus, type HostReport } from '../../domain/host-health.ts';
-import type { ContainerStatus } from '../../domain/status.ts';
+import { holdersOf, isRedundant, standInNotice, type DeploymentStatus, type HostReport } from '../../domain/monitoring/host-health.ts';
+import type { ContainerStatus } from '../../domain/monitoring/status.ts';
 import { table } from '../../util/output.ts';
 
 /** The services that are always listed. Others appear only if they are unhealthy, or with --verbose. */

@@ -1,6 +1,6 @@
 /** What `status` reports. */
-import type { DeploymentStatus } from '../../domain/host-health.ts';
-import type { ClusterStatus } from '../../domain/status.ts';
+import type { DeploymentStatus } from '../../domain/monitoring/host-health.ts';
+import type { ClusterStatus } from '../../domain/monitoring/status.ts';
 
 export interface Problem {
   readonly message: string;

@@ -1,7 +1,7 @@
 /** How `chaos` injects faults into a cluster and observes the recovery. Only a local cluster implements it. */
-import type { JupyterRoute } from '../../domain/jupyter-route.ts';
-import type { PartKind, PartState } from '../../domain/part-state.ts';
-import type { ClusterStatus } from '../../domain/status.ts';
+import type { JupyterRoute } from '../../domain/jupyter/jupyter-route.ts';
+import type { PartKind, PartState } from '../../domain/monitoring/part-state.ts';
+import type { ClusterStatus } from '../../domain/monitoring/status.ts';
 import type { ContainerEngine } from '../../ports/container-engine.ts';
 import type { EtcdRegisters } from '../../ports/etcd-registers.ts';
 import type { ClusterView } from '../cluster-view.ts';

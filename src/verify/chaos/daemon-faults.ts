@@ -1,7 +1,7 @@
 /** Faults of the active daemon. A standby or a restarted daemon must take over without affecting any container. */
 import { RegentError } from '../../domain/errors.ts';
 import { hint } from '../../domain/hint.ts';
-import { isSubscribed } from '../../domain/status.ts';
+import { isSubscribed } from '../../domain/monitoring/status.ts';
 import { waitUntil, waitForValue } from '../../util/wait.ts';
 import type { ChaosCluster } from './cluster.ts';
 import type { InjectedFault, Fault } from './faults.ts';

@@ -1,8 +1,8 @@
 /** The faults of `chaos`: how each is injected, and how to detect that it has taken effect. */
-import { eventsSince } from '../../domain/event-log.ts';
+import { eventsSince } from '../../domain/events/event-log.ts';
 import { RegentError } from '../../domain/errors.ts';
-import { settledLeader, type Leader } from '../../domain/leadership.ts';
-import { quorum } from '../../domain/membership.ts';
+import { settledLeader, type Leader } from '../../domain/etcd/leadership.ts';
+import { quorum } from '../../domain/etcd/membership.ts';
 import { takeSnapshot, type ObservedContainer } from '../cluster-view.ts';
 import type { ChaosCluster } from './cluster.ts';
 import type { FaultEffect } from './guarantees.ts';

@@ -1,5 +1,5 @@
 /** Guarantees about hostnames and requests during the recovery from a fault. The acceptance conditions check only the final state. */
-import { nameAt } from '../../domain/naming.ts';
+import { nameAt } from '../../domain/containers/naming.ts';
 import type { Hostnames } from './hostnames.ts';
 
 /** The effect of a fault, in terms of task ids. */

@@ -1,6 +1,6 @@
 /** Reads the hostname assignment from /etc/hosts in every container. */
-import { parseHostsTable } from '../../domain/hosts-table.ts';
-import { nameAt } from '../../domain/naming.ts';
+import { parseHostsTable } from '../../domain/containers/hosts-table.ts';
+import { nameAt } from '../../domain/containers/naming.ts';
 import { waitForValue } from '../../util/wait.ts';
 import { execIn, takeSnapshot } from '../cluster-view.ts';
 import type { ChaosCluster } from './cluster.ts';

@@ -1,6 +1,6 @@
 /** Records the leaders that etcd's members report, so that hostnames can be checked against the elections that actually happened. */
 import { setTimeout as delay } from 'node:timers/promises';
-import { isSameLeadership, settledLeader, type Leader } from '../../domain/leadership.ts';
+import { isSameLeadership, settledLeader, type Leader } from '../../domain/etcd/leadership.ts';
 import type { EtcdEndpoint } from '../../ports/etcd-cluster.ts';
 import type { ChaosCluster } from './cluster.ts';
 import { etcdEndpoints } from '../cluster-view.ts';

@@ -2,8 +2,8 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { RegentError } from '../../domain/errors.ts';
 import { hint } from '../../domain/hint.ts';
-import { isSubscribed } from '../../domain/status.ts';
-import type { PartKind, PartState } from '../../domain/part-state.ts';
+import { isSubscribed } from '../../domain/monitoring/status.ts';
+import type { PartKind, PartState } from '../../domain/monitoring/part-state.ts';
 import { waitUntil } from '../../util/wait.ts';
 import type { ChaosCluster } from './cluster.ts';
 import type { InjectedFault, Fault, FaultContext } from './faults.ts';

@@ -3,10 +3,10 @@
  * its quorum.
  */
 import { setTimeout as delay } from 'node:timers/promises';
-import { hostnamesByTask, withContainerLabels } from '../../domain/container-labels.ts';
+import { hostnamesByTask, withContainerLabels } from '../../domain/containers/container-labels.ts';
 import { RegentError, errorMessageOf } from '../../domain/errors.ts';
 import type { FaultName } from '../../domain/fault-names.ts';
-import { canLose } from '../../domain/membership.ts';
+import { canLose } from '../../domain/etcd/membership.ts';
 import { waitUntil, waitForValue } from '../../util/wait.ts';
 import { checkConditions } from '../conditions.ts';
 import { watchDowntime } from './downtime-watch.ts';

@@ -1,5 +1,5 @@
 /** A cheap health check to run before the full one, which saturates a small host's CPUs and would slow a repair in progress. */
-import { settledLeader } from '../../domain/leadership.ts';
+import { settledLeader } from '../../domain/etcd/leadership.ts';
 import type { ConditionResult } from '../conditions.ts';
 import type { ChaosCluster } from './cluster.ts';
 import { etcdEndpoints } from '../cluster-view.ts';

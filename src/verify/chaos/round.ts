@@ -1,5 +1,5 @@
 /** One chaos round: injects a fault, measures the downtime, then checks all conditions and the guarantees that apply during recovery. */
-import type { HostnamesByTask } from '../../domain/container-labels.ts';
+import type { HostnamesByTask } from '../../domain/containers/container-labels.ts';
 import { RegentError } from '../../domain/errors.ts';
 import { waitUntil, withTimeout } from '../../util/wait.ts';
 import { checkConditions, type ConditionResult } from '../conditions.ts';

@@ -1,8 +1,8 @@
 /** Workloads that use etcd, Jupyter and the share during faults. Every acknowledged write must survive. */
 import { setTimeout as delay } from 'node:timers/promises';
 import { randomUUID } from 'node:crypto';
-import type { Operation, Value } from '../../domain/linearizability.ts';
-import { RegisterHistories } from '../../domain/register-histories.ts';
+import type { Operation, Value } from '../../domain/etcd/linearizability.ts';
+import { RegisterHistories } from '../../domain/etcd/register-histories.ts';
 import { etcdEndpoints, execIn, exitReason, type ObservedContainer } from '../cluster-view.ts';
 import type { ChaosCluster } from './cluster.ts';
 import { jupyterClient } from './file-clients.ts';

@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { BackupRepository } from '../../../src/adapters/backup/repository.ts';
 import { clusterPaths } from '../../../src/targets/local/description.ts';
 import { emptySavedSettings, writeSavedSettings } from '../../../src/targets/local/saved-settings.ts';
-import { assertRefused, regent } from '../../api/processes.ts';
+import { assertRefused, regent } from '../../support/api/processes.ts';
 import { cluster, newFolder, emptyState } from './fixtures.ts';
 
 test('without a daemon, backups are listed from the configuration file or the saved settings', async (t) => {

@@ -10,7 +10,7 @@ import { test } from 'node:test';
 import { BackupRepository } from '../../../src/adapters/backup/repository.ts';
 import { restic } from '../../../src/adapters/backup/restic.ts';
 import { RegentError } from '../../../src/domain/errors.ts';
-import { until } from '../../deadline.ts';
+import { until } from '../../support/deadline.ts';
 import { cluster, emptyState, newFolder } from './fixtures.ts';
 
 const access = { location: join(newFolder(), 'new repository'), password: `it's "$secret"`, variables: {} };

@@ -9,7 +9,7 @@ import { test } from 'node:test';
 import { checkAccess } from '../../../src/adapters/backup/access.ts';
 import { BackupRepository } from '../../../src/adapters/backup/repository.ts';
 import { nodeImage } from '../../../src/provision/image/image.ts';
-import { until } from '../../deadline.ts';
+import { until } from '../../support/deadline.ts';
 import { freePort, start } from '../servers.ts';
 import { cluster, emptyState, newFolder } from './fixtures.ts';
 

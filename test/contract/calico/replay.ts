@@ -1,5 +1,5 @@
 /**
- * Replays the recorded steps on three agents (test/rig/felix/agents.ts) with their own etcd. CNI calls use the programs in `calicoBin`.
+ * Replays the recorded steps on three agents (test/cluster/rig/felix/agents.ts) with their own etcd. CNI calls use the programs in `calicoBin`.
  * calicoctl's steps use the calicoctl there, or Regent's datastore adapter if there is none.
  */
 import { spawn } from 'node:child_process';
@@ -10,8 +10,8 @@ import { createCalicoDatastore, type CalicoDatastore } from '../../../src/adapte
 import { parseBlock, parseExact, stringifyExact, type Block } from '../../../src/protocols/calico/ipam.ts';
 import { endpointName, hostLinkName, resourceKey } from '../../../src/protocols/calico/resources.ts';
 import { createEtcdJsonClient, type EtcdJsonClient } from '../../../src/adapters/clients/etcd-json.ts';
-import { until } from '../../deadline.ts';
-import { embeddedBin, sh, World } from '../../rig/felix/agents.ts';
+import { until } from '../../support/deadline.ts';
+import { embeddedBin, sh, World } from '../../cluster/rig/felix/agents.ts';
 import type { Facts } from './comparison.ts';
 import { createRelay } from './socket-relay.ts';
 import type { Recording } from './recordings.ts';

@@ -3,10 +3,10 @@ import assert from 'node:assert/strict';
 import { cpSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { until, within } from '../../deadline.ts';
-import { slowTest } from '../../extent.ts';
+import { until, within } from '../../support/deadline.ts';
+import { slowTest } from '../../support/extent.ts';
 import { provideWheels } from '../../fixtures/wheels.ts';
-import type { GitServer } from '../../git-server.ts';
+import type { GitServer } from '../../support/git-server.ts';
 
 interface World {
   readonly gitServer: GitServer;

@@ -10,7 +10,7 @@ import { connect as connectSecurely } from 'node:tls';
 import { WebSocket } from 'ws';
 import { GatewayClient } from '../../../src/adapters/gateway-client.ts';
 import { freePort, noEtcd, TestEtcd, start } from '../servers.ts';
-import { until, within } from '../../deadline.ts';
+import { until, within } from '../../support/deadline.ts';
 import { ask, Gateway, Upstream } from './fixtures.ts';
 import { signer } from './signer.ts';
 import { makeCertificate, type OwnCertificate } from '../../../src/adapters/tls/own-certificate.ts';

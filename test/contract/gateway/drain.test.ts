@@ -4,8 +4,8 @@ import { once } from 'node:events';
 import type { ServerResponse } from 'node:http';
 import { after, before, describe, test, type TestContext } from 'node:test';
 import { WebSocket } from 'ws';
-import { closing } from '../../../src/domain/jupyter-route.ts';
-import { until } from '../../deadline.ts';
+import { closing } from '../../../src/domain/jupyter/jupyter-route.ts';
+import { until } from '../../support/deadline.ts';
 import { noEtcd, TestEtcd } from '../servers.ts';
 import { Gateway, Upstream } from './fixtures.ts';
 

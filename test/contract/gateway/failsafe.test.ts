@@ -3,8 +3,8 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { after, before, describe, test, type TestContext } from 'node:test';
 import { WebSocket } from 'ws';
-import { leaseProofPath } from '../../../src/domain/lease-proof.ts';
-import { until, within } from '../../deadline.ts';
+import { leaseProofPath } from '../../../src/domain/jupyter/lease-proof.ts';
+import { until, within } from '../../support/deadline.ts';
 import { TcpProxy, freePort, noEtcd, TestEtcd } from '../servers.ts';
 import { ask, Gateway, Upstream } from './fixtures.ts';
 

@@ -3,9 +3,9 @@ import { createServer, request as plainRequest, type IncomingHttpHeaders, type I
 import { request as secureRequest, type RequestOptions } from 'node:https';
 import { join } from 'node:path';
 import { WebSocketServer } from 'ws';
-import { parseGatewayReport, type JupyterRoute, type GatewayReport } from '../../../src/domain/jupyter-route.ts';
+import { parseGatewayReport, type JupyterRoute, type GatewayReport } from '../../../src/domain/jupyter/jupyter-route.ts';
 import { TcpProxy, freePort, listening, start, type TestEtcd, type Program } from '../servers.ts';
-import { until } from '../../deadline.ts';
+import { until } from '../../support/deadline.ts';
 import { signedFor, signer } from './signer.ts';
 
 const root = join(import.meta.dirname, '../../..');

@@ -7,7 +7,7 @@ import { after, before, describe, test } from 'node:test';
 import { WebSocket } from 'ws';
 import { Proxy } from '../../../src/gateway/proxy.ts';
 import { listening } from '../servers.ts';
-import { until, within } from '../../deadline.ts';
+import { until, within } from '../../support/deadline.ts';
 import { ask, Upstream } from './fixtures.ts';
 
 const many = 400;

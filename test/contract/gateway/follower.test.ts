@@ -4,9 +4,9 @@ import { once } from 'node:events';
 import { BlockList, createServer, type Socket } from 'node:net';
 import { afterEach, beforeEach, describe, test } from 'node:test';
 import { RouteFollower } from '../../../src/gateway/route-follower.ts';
-import type { JupyterRoute } from '../../../src/domain/jupyter-route.ts';
+import type { JupyterRoute } from '../../../src/domain/jupyter/jupyter-route.ts';
 import { listening } from '../servers.ts';
-import { until } from '../../deadline.ts';
+import { until } from '../../support/deadline.ts';
 import { FakeEtcd } from './fake-etcd.ts';
 import { publicKey, signedFor } from './signer.ts';
 

@@ -6,7 +6,7 @@ import { connect, type Socket } from 'node:net';
 import { after, before, describe, test } from 'node:test';
 import { WebSocket } from 'ws';
 import { TcpProxy, freePort, noEtcd, listening, TestEtcd, start } from '../servers.ts';
-import { until, within } from '../../deadline.ts';
+import { until, within } from '../../support/deadline.ts';
 import { ask, Gateway, Upstream } from './fixtures.ts';
 import { signer } from './signer.ts';
 

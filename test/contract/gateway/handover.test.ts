@@ -4,7 +4,7 @@ import { createServer, type Server, type ServerResponse } from 'node:http';
 import { connect, type AddressInfo } from 'node:net';
 import { test, type TestContext } from 'node:test';
 import { listenForHandover, prepareRetirement } from '../../../src/gateway/handover.ts';
-import { within } from '../../deadline.ts';
+import { within } from '../../support/deadline.ts';
 import { useVirtualTimers } from '../virtual-timers.ts';
 
 const [present, absent] = [import.meta.filename, `${import.meta.filename}.absent`];

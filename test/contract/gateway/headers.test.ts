@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { connect } from 'node:net';
 import { after, before, describe, test } from 'node:test';
 import { noEtcd, TestEtcd } from '../servers.ts';
-import { until, within } from '../../deadline.ts';
+import { until, within } from '../../support/deadline.ts';
 import { ask, Gateway, Upstream } from './fixtures.ts';
 
 describe('request headers through the gateway', { skip: noEtcd }, () => {

@@ -12,13 +12,13 @@ import { after, before, describe, test } from 'node:test';
 import type { Browser, BrowserContext, Locator, Page } from 'playwright-core';
 import type { Node, NodeShell } from '../../../src/ports/node-shell.ts';
 import { openBrowser } from '../../browser/visitor.ts';
-import { until } from '../../deadline.ts';
+import { until } from '../../support/deadline.ts';
 import { listening, TestEtcd } from '../servers.ts';
 import { openNotebookShell } from '../ports/notebook-shell.ts';
 import { noNode, NodeRoot, type RealNode } from '../ports/real-node.ts';
 import { Gateway } from './fixtures.ts';
 import { rerunInNamespace, isInNamespace } from '../namespace.ts';
-import { skipUnless } from '../../prerequisites.ts';
+import { skipUnless } from '../../support/prerequisites.ts';
 
 const address = '127.61.0.2';
 const timeoutMs = 90_000;

@@ -8,7 +8,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test, type TestContext } from 'node:test';
 import { WebSocket, WebSocketServer } from 'ws';
-import { until, within } from '../../deadline.ts';
+import { until, within } from '../../support/deadline.ts';
 import { freePort, listening, start } from '../servers.ts';
 import { FakeEtcd } from './fake-etcd.ts';
 import { ask } from './fixtures.ts';

@@ -5,10 +5,10 @@ import { createServer, type IncomingMessage, type ServerResponse } from 'node:ht
 import { connect, Socket } from 'node:net';
 import { PassThrough } from 'node:stream';
 import { test, type TestContext } from 'node:test';
-import type { JupyterRoute } from '../../../src/domain/jupyter-route.ts';
-import { leaseProofPath } from '../../../src/domain/lease-proof.ts';
+import type { JupyterRoute } from '../../../src/domain/jupyter/jupyter-route.ts';
+import { leaseProofPath } from '../../../src/domain/jupyter/lease-proof.ts';
 import { Proxy, type ProxyOptions } from '../../../src/gateway/proxy.ts';
-import { until, within } from '../../deadline.ts';
+import { until, within } from '../../support/deadline.ts';
 import { freePort, listening } from '../servers.ts';
 import { holdTimers } from '../virtual-timers.ts';
 

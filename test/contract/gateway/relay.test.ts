@@ -10,7 +10,7 @@ import { setImmediate } from 'node:timers/promises';
 import { startRelay } from '../../../src/gateway/relay.ts';
 import { takePath } from '#inspector/take-path.ts';
 import { freePort } from '../../../src/util/ports.ts';
-import { until, within } from '../../deadline.ts';
+import { until, within } from '../../support/deadline.ts';
 import { listening } from '../servers.ts';
 
 /** A fake daemon that sends its name and then echoes its input. With `hangs`, it sends nothing. */

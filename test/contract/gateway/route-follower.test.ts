@@ -4,7 +4,7 @@ import { createServer } from 'node:http';
 import { BlockList } from 'node:net';
 import { test, type TestContext } from 'node:test';
 import { RouteFollower } from '../../../src/gateway/route-follower.ts';
-import { until } from '../../deadline.ts';
+import { until } from '../../support/deadline.ts';
 import { listening } from '../servers.ts';
 import { FakeEtcd } from './fake-etcd.ts';
 import { publicKey, signedFor } from './signer.ts';

@@ -4,10 +4,10 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import { after, before, describe, test } from 'node:test';
 import { WebSocket, WebSocketServer } from 'ws';
-import type { JupyterRoute } from '../../../src/domain/jupyter-route.ts';
+import type { JupyterRoute } from '../../../src/domain/jupyter/jupyter-route.ts';
 import { Proxy } from '../../../src/gateway/proxy.ts';
 import { listening } from '../servers.ts';
-import { within } from '../../deadline.ts';
+import { within } from '../../support/deadline.ts';
 
 describe('a route that closed without the proxy being notified', () => {
   const received: string[] = [];

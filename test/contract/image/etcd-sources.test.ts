@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { after, describe, test } from 'node:test';
 import { nodeImage } from '../../../src/provision/image/image.ts';
-import { slowTest } from '../../extent.ts';
+import { slowTest } from '../../support/extent.ts';
 import { callOnHost, restrictMount, type BuildHost } from './build-host.ts';
 import { serveArchive, type DebianArchive, type DebianPackage } from './debian-archive.ts';
 import { createSigningKey } from './openpgp.ts';

@@ -6,7 +6,7 @@ import { cacheDirectory, nodeImage, rootfsDirectory } from '../../../src/provisi
 import { installWheel } from '../../../src/provision/image/own-wheel.ts';
 import { inTemporaryFolder } from '../../../src/provision/image/steps.ts';
 import { command } from '../../../src/util/process.ts';
-import { slowTest } from '../../extent.ts';
+import { slowTest } from '../../support/extent.ts';
 
 const slow = { timeoutMs: 300_000 };
 const manager = './opt/jupyter/lib/python3.13/site-packages/jupyter_client/manager.py';

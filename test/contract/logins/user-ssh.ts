@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Node } from '../../../src/ports/node-shell.ts';
 import { singleQuote } from '../../../src/util/shell.ts';
-import { until } from '../../deadline.ts';
+import { until } from '../../support/deadline.ts';
 import type { RealNode } from '../ports/real-node.ts';
 
 interface Container extends Node {

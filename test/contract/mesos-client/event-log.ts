@@ -1,5 +1,5 @@
 /** Records what a listener receives, and lets a test wait for an entry. */
-import { within } from '../../deadline.ts';
+import { within } from '../../support/deadline.ts';
 
 export class EventLog<Entry extends { readonly type: string }> {
   readonly entries: Entry[] = [];

@@ -7,8 +7,8 @@ import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
-import { until } from '../../deadline.ts';
-import { skipUnless } from '../../prerequisites.ts';
+import { until } from '../../support/deadline.ts';
+import { skipUnless } from '../../support/prerequisites.ts';
 
 const jars = '/usr/share/java';
 const classpath = ['zookeeper.jar', 'zookeeper-jute.jar']

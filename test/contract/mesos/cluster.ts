@@ -5,7 +5,7 @@ import { createServer, type AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { signalCommand } from '../../../src/embedded/mesos/agent/executor.ts';
-import { until } from '../../deadline.ts';
+import { until } from '../../support/deadline.ts';
 import { FakeZooKeeper } from '../mesos-client/fake-zookeeper.ts';
 import { FakeDocker } from './fake-docker.ts';
 

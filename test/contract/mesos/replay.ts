@@ -1,7 +1,7 @@
 /** Replays the recorded exchanges. It compares each response at once, because later requests need the id mapping that this yields. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { decode, encode, type Message } from '../../../src/protocols/mesos/codec.ts';
-import { Deadline } from '../../deadline.ts';
+import { Deadline } from '../../support/deadline.ts';
 import { sendRequest, postJson, Stream } from './client.ts';
 import type { Cluster } from './cluster.ts';
 import { countValues, factsOf, headOf, type Comparison, type Facts, type Verdict } from './comparison.ts';

@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { after, before, describe, test, type TestContext } from 'node:test';
 import { setTimeout as pause } from 'node:timers/promises';
 import { createClusterStore } from '../../../src/adapters/store/cluster-store.ts';
-import { closing, initialRoute, opening, type GatewayReport } from '../../../src/domain/jupyter-route.ts';
+import { closing, initialRoute, opening, type GatewayReport } from '../../../src/domain/jupyter/jupyter-route.ts';
 import type { ClusterStore, LaunchIntent } from '../../../src/ports/cluster-store.ts';
 import { Network } from '../../../src/sim/network.ts';
 import { Random } from '../../../src/sim/random.ts';

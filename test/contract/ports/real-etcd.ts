@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import type { EtcdAuthority } from '../../../src/adapters/etcd/authority.ts';
-import { Deadline } from '../../deadline.ts';
+import { Deadline } from '../../support/deadline.ts';
 import type { Node } from '../../../src/ports/node-shell.ts';
 import { etcdProgram } from '../servers.ts';
 

@@ -9,7 +9,7 @@ import { basename, join } from 'node:path';
 import { promisify } from 'node:util';
 import { removeLargeFolder } from '../../../src/targets/local/mounts.ts';
 import { nodeImage } from '../../../src/provision/image/image.ts';
-import { skipUnless } from '../../prerequisites.ts';
+import { skipUnless } from '../../support/prerequisites.ts';
 
 /** The reason to skip tests that need a real container, or false. */
 export const noNode: string | false =

@@ -3,10 +3,10 @@ import assert from 'node:assert/strict';
 import { createServer, request } from 'node:http';
 import { describe, test, type TestContext } from 'node:test';
 import { createClusterStore } from '../../../src/adapters/store/cluster-store.ts';
-import { closing, initialRoute, opening, parseRoute } from '../../../src/domain/jupyter-route.ts';
-import { defaultCommands } from '../../../src/domain/operator-commands.ts';
-import { rolloutPhases } from '../../../src/domain/rollout.ts';
-import { until, within } from '../../deadline.ts';
+import { closing, initialRoute, opening, parseRoute } from '../../../src/domain/jupyter/jupyter-route.ts';
+import { defaultCommands } from '../../../src/domain/changes/operator-commands.ts';
+import { rolloutPhases } from '../../../src/domain/changes/rollout.ts';
+import { until, within } from '../../support/deadline.ts';
 import { noEtcd, listening } from '../servers.ts';
 import { useStoreParts } from './parts.ts';
 

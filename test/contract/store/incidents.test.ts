@@ -9,7 +9,7 @@ import { createEtcdJsonClient } from '../../../src/adapters/clients/etcd-json.ts
 import { createClusterStore } from '../../../src/adapters/store/cluster-store.ts';
 import { deleteContainerState } from '../../../src/adapters/store/delete-container-state.ts';
 import { listState } from '../../../src/adapters/store/list-state.ts';
-import { incidentLimits } from '../../../src/domain/incidents.ts';
+import { incidentLimits } from '../../../src/domain/monitoring/incidents.ts';
 import { eventually, spawnEtcd, stopEtcdProcess, type EtcdProcess } from '../ports/real-etcd.ts';
 import { noEtcd } from '../servers.ts';
 

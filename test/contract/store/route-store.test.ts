@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, test, type TestContext } from 'node:test';
-import { closing, initialRoute, opening, parseRoute } from '../../../src/domain/jupyter-route.ts';
+import { closing, initialRoute, opening, parseRoute } from '../../../src/domain/jupyter/jupyter-route.ts';
 import { noEtcd } from '../servers.ts';
 import { useStoreParts } from './parts.ts';
 

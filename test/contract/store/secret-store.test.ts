@@ -5,7 +5,7 @@ import { describe, test, type TestContext } from 'node:test';
 import { readKeyFile } from '../../../src/adapters/store/key-file.ts';
 import { createSecretStore } from '../../../src/adapters/store/secret-store.ts';
 import { isBoundSecret, sealSecret } from '../../../src/adapters/store/secrets.ts';
-import { within } from '../../deadline.ts';
+import { within } from '../../support/deadline.ts';
 import { noEtcd } from '../servers.ts';
 import { useStoreParts } from './parts.ts';
 

@@ -9,9 +9,9 @@ import { createEtcdJsonClient, type EtcdJsonClient } from '../../../src/adapters
 import { createClusterStore } from '../../../src/adapters/store/cluster-store.ts';
 import { deleteContainerState } from '../../../src/adapters/store/delete-container-state.ts';
 import { RegentError } from '../../../src/domain/errors.ts';
-import { closing, type GatewayReport } from '../../../src/domain/jupyter-route.ts';
+import { closing, type GatewayReport } from '../../../src/domain/jupyter/jupyter-route.ts';
 import type { ClusterStore, LaunchIntent } from '../../../src/ports/cluster-store.ts';
-import { until } from '../../deadline.ts';
+import { until } from '../../support/deadline.ts';
 import { noEtcd, TestEtcd } from '../servers.ts';
 
 const intent = (taskId: string): LaunchIntent => ({

@@ -11,8 +11,8 @@ import {
 } from '../../../src/actors/etcd.actors.ts';
 import { EtcdOrigin } from '../../../src/actors/etcd-origin.ts';
 import { RegentError } from '../../../src/domain/errors.ts';
-import type { Leader, MemberStatus } from '../../../src/domain/leadership.ts';
-import type { ServingLease } from '../../../src/domain/right-to-serve.ts';
+import type { Leader, MemberStatus } from '../../../src/domain/etcd/leadership.ts';
+import type { ServingLease } from '../../../src/domain/jupyter/right-to-serve.ts';
 import type { EtcdCluster } from '../../../src/ports/etcd-cluster.ts';
 import type { NodeShell } from '../../../src/ports/node-shell.ts';
 import { ask, follow, recordingPort } from './actors.ts';

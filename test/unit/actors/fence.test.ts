@@ -1,9 +1,9 @@
 /** Only the active daemon may cause effects. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { etcdLimits } from '../../../src/domain/etcd-limits.ts';
+import { etcdLimits } from '../../../src/domain/etcd/etcd-limits.ts';
 import { fenced } from '../../../src/actors/fence.ts';
-import type { SubscriptionEvent } from '../../../src/domain/observations.ts';
+import type { SubscriptionEvent } from '../../../src/domain/mesos/observations.ts';
 import type { ClusterStore } from '../../../src/ports/cluster-store.ts';
 import type { EtcdCluster } from '../../../src/ports/etcd-cluster.ts';
 import type { MesosScheduler } from '../../../src/ports/mesos.ts';

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { defineTearDownActor } from '../../../src/actors/mesos.actors.ts';
-import type { SubscriptionEvent } from '../../../src/domain/observations.ts';
+import type { SubscriptionEvent } from '../../../src/domain/mesos/observations.ts';
 import type { ClusterStore } from '../../../src/ports/cluster-store.ts';
 import type { MesosScheduler } from '../../../src/ports/mesos.ts';
 import { ask, recordingPort } from './actors.ts';

@@ -12,7 +12,7 @@ import {
   defineStopJupyterActor,
 } from '../../../src/actors/node.actors.ts';
 import { EtcdOrigin } from '../../../src/actors/etcd-origin.ts';
-import { etcdLimits } from '../../../src/domain/etcd-limits.ts';
+import { etcdLimits } from '../../../src/domain/etcd/etcd-limits.ts';
 import { RegentError } from '../../../src/domain/errors.ts';
 import { RosterVersions } from '../../../src/actors/kernel.actors.ts';
 import type { Node, NodeShell } from '../../../src/ports/node-shell.ts';

@@ -8,7 +8,7 @@ import {
   defineOpenRouteActor,
   defineSaveFrameworkIdActor,
 } from '../../../src/actors/store.actors.ts';
-import type { JupyterRoute } from '../../../src/domain/jupyter-route.ts';
+import type { JupyterRoute } from '../../../src/domain/jupyter/jupyter-route.ts';
 import type { ClusterStore } from '../../../src/ports/cluster-store.ts';
 import { ask, follow, recordingPort } from './actors.ts';
 

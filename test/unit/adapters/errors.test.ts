@@ -17,7 +17,7 @@ import { connect } from '../../../src/adapters/ssh/connection.ts';
 import { createClusterStore } from '../../../src/adapters/store/cluster-store.ts';
 import { describeError } from '../../../src/util/output.ts';
 import { RegentError } from '../../../src/domain/errors.ts';
-import { memorySecrets } from '../../memory-secrets.ts';
+import { memorySecrets } from '../../support/memory-secrets.ts';
 
 const etcdAuthority = await openEtcdAuthority('c', memorySecrets());
 const timeoutMs = 300;

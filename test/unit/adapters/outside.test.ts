@@ -4,7 +4,7 @@ import { createServer, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { test } from 'node:test';
 import { startGatewayProbe, GatewayClient } from '../../../src/adapters/gateway-client.ts';
-import { until } from '../../deadline.ts';
+import { until } from '../../support/deadline.ts';
 
 test('the probe reports an error status, a timeout and a closed port, and never sends a token', async () => {
   let answer = (response: ServerResponse): void => void response.end('{}');

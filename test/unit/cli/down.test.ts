@@ -3,7 +3,7 @@ import { spawn } from 'node:child_process';
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
 import { tearDownFramework, type RunningDaemon } from '../../../src/targets/operations/tear-down.ts';
-import { isSubscribed } from '../../../src/domain/status.ts';
+import { isSubscribed } from '../../../src/domain/monitoring/status.ts';
 import { statePath } from '../../../src/inspector/cluster-facts.ts';
 import { clusterMachine } from '../../../src/machines/cluster.machine.ts';
 import { withLock } from '../../../src/util/lock.ts';

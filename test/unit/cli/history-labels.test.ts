@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { printHistory } from '../../../src/cli/commands/history.ts';
-import type { Failover } from '../../../src/domain/failovers.ts';
+import type { Failover } from '../../../src/domain/monitoring/failovers.ts';
 import type { Cluster } from '../../../src/targets/target.ts';
 
 const failover: Failover = {

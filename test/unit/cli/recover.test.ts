@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { recover } from '../../../src/cli/commands/recover.ts';
 import { UsageError } from '../../../src/domain/errors.ts';
-import type { QuorumLoss } from '../../../src/domain/quorum-advice.ts';
+import type { QuorumLoss } from '../../../src/domain/etcd/quorum-advice.ts';
 import type { Output } from '../../../src/util/output.ts';
 
 async function dryRun(

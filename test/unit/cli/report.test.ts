@@ -13,8 +13,8 @@ import { report } from '../../../src/cli/commands/report.ts';
 import { recordingStartIn } from '../../../src/cli/report/incident.ts';
 import { passwordsIn, passwordsOf, redact } from '../../../src/cli/report/redact.ts';
 import { createOutput } from '../../../src/util/output.ts';
-import { assertSections, missingFrom } from '../../report.ts';
-import { tracesIn } from '../../rig/find-secrets.ts';
+import { assertSections, missingFrom } from '../../support/report.ts';
+import { tracesIn } from '../../cluster/rig/find-secrets.ts';
 import { makeFeed, manualClock } from '../inspector/parts.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'regent-report-'));

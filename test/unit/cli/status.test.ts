@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { problemsOf } from '../../../src/targets/local/access/status.ts';
 import { statusText } from '../../../src/cli/status-text.ts';
 import type { StatusReport } from '../../../src/targets/status/report.ts';
-import type { ClusterStatus } from '../../../src/domain/status.ts';
+import type { ClusterStatus } from '../../../src/domain/monitoring/status.ts';
 
 const healthy: ClusterStatus = {
   name: 'ops',

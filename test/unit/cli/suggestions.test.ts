@@ -10,8 +10,8 @@ import type { Secrets } from '../../../src/targets/servers/deployment.ts';
 import { parts } from '../../../src/targets/servers/parts.ts';
 import { hostPaths } from '../../../src/targets/servers/paths.ts';
 import { createOutput } from '../../../src/util/output.ts';
-import { sharedFolders, suggestionsIn } from '../../suggestions.ts';
-import { deploymentOf, hostOf } from '../deploy/engine-fixtures.ts';
+import { sharedFolders, suggestionsIn } from '../../support/suggestions.ts';
+import { deploymentOf, hostOf } from '../targets/servers/engine-fixtures.ts';
 
 const { commands } = makeProgram(() => undefined);
 

@@ -4,10 +4,10 @@ import { Sightings } from '../../../src/daemon/history/sightings.ts';
 import { FailoverStore } from '../../../src/daemon/history/store.ts';
 import { FailoverTracker } from '../../../src/inspector/failovers/tracker.ts';
 import { createEvent } from '../../../src/domain/events/catalog.ts';
-import { historyCapacity, type Failover } from '../../../src/domain/failovers.ts';
+import { historyCapacity, type Failover } from '../../../src/domain/monitoring/failovers.ts';
 import { Queues } from '../../../src/domain/queues.ts';
 import type { EtcdCluster } from '../../../src/ports/etcd-cluster.ts';
-import { memorySecrets } from '../../memory-secrets.ts';
+import { memorySecrets } from '../../support/memory-secrets.ts';
 
 const host = (taskId: string): Failover['from'] => ({ taskId, agent: null });
 

@@ -8,9 +8,9 @@ import { gzipSync } from 'node:zlib';
 import { IncidentArchive } from '../../../src/daemon/incidents/archive.ts';
 import { Capture } from '../../../src/daemon/incidents/capture.ts';
 import { replayOf } from '../../../src/daemon/incidents/replay.ts';
-import { incidentLimits, type Incident } from '../../../src/domain/incidents.ts';
+import { incidentLimits, type Incident } from '../../../src/domain/monitoring/incidents.ts';
 import { clusterIn } from '../../../src/inspector/facts.ts';
-import { MemoryIncidents } from '../../memory-incidents.ts';
+import { MemoryIncidents } from '../../support/memory-incidents.ts';
 import { makeFeed, manualClock } from '../inspector/parts.ts';
 
 const entry = (id: number, outcome: Incident['outcome'] = 'recovered'): Incident => ({

@@ -7,7 +7,7 @@ import type { ClusterActor } from '../../../src/daemon/cluster-logic.ts';
 import { createInspection } from '../../../src/daemon/inspector.ts';
 import type { DaemonSettings } from '../../../src/daemon/settings.ts';
 import { clusterMachine } from '../../../src/machines/cluster.machine.ts';
-import { until } from '../../deadline.ts';
+import { until } from '../../support/deadline.ts';
 
 for (const name of ['token-lab', 'secrets', 'my-api-key'])
   test(`in a cluster named ${name}, log lines keep their hostnames, and secrets stay redacted`, async (t) => {

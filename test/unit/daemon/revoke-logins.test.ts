@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { revokeLogins } from '../../../src/daemon/revoke-logins.ts';
 import { openTokens } from '../../../src/daemon/tokens.ts';
-import { memorySecrets } from '../../memory-secrets.ts';
+import { memorySecrets } from '../../support/memory-secrets.ts';
 
 /** @param routes the routed container at each read of the store; the last one repeats */
 async function rotate(routes: string[], { unreachable = '', isImageCurrent = true, timeoutMs = 60_000 }) {

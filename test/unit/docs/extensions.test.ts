@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { baseLocks } from '../../../src/provision/image/image.ts';
-import { tools } from '../../compat/tools/index.ts';
+import { tools } from '../../jupyter/compat/tools/index.ts';
 
 const root = join(import.meta.dirname, '../../..');
 const linesOf = (file: string): readonly string[] =>
@@ -15,7 +15,7 @@ const versionsIn = (locks: readonly string[]): ReadonlyMap<string, string> =>
   new Map(locks.flatMap(linesOf).map((line) => line.split(/==| /, 2) as [string, string]));
 
 const inImage = versionsIn(baseLocks('full'));
-const added = versionsIn([join(root, 'test/compat/requirements.txt')]);
+const added = versionsIn([join(root, 'test/jupyter/compat/requirements.txt')]);
 
 test("the table has a row for each tool of the suite, with the lock's version", () => {
   const table = /^\| Tool \| Version .*\n.*\n((?:\|.*\n)+)/m.exec(readFileSync(join(root, 'docs/extensions.md'), 'utf8'))?.[1] ?? '';
@@ -33,10 +33,10 @@ test("the table has a row for each tool of the suite, with the lock's version", 
 
 test("the suite's image has exactly the packages that the table tells a user to add", () => {
   const needed = tools.flatMap(({ packages }) => packages).filter((name) => !inImage.has(name));
-  assert.deepEqual(linesOf(join(root, 'test/compat/requirements.in')), needed.toSorted());
+  assert.deepEqual(linesOf(join(root, 'test/jupyter/compat/requirements.in')), needed.toSorted());
   assert.deepEqual(
     needed.filter((name) => !added.has(name)),
     [],
-    'run test/compat/relock.sh',
+    'run test/jupyter/compat/relock.sh',
   );
 });

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { isLeaked } from '../../../src/domain/leaked-endpoints.ts';
+import { isLeaked } from '../../../src/domain/containers/leaked-endpoints.ts';
 
 test('an endpoint is leaked only if it is ours, its agent is active and nobody knows its task', () => {
   const cluster = { name: 'ops', taskIds: ['launching'] };

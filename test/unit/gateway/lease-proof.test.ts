@@ -3,7 +3,7 @@ import { createServer } from 'node:net';
 import { test } from 'node:test';
 import { requestLeaseProof } from '../../../src/gateway/lease-proof.ts';
 import { listening } from '../../contract/servers.ts';
-import { until, within } from '../../deadline.ts';
+import { until, within } from '../../support/deadline.ts';
 
 test('only a complete, short and successful response is a proof', async () => {
   const proof = { container: 'a', remainingMs: 1 };

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { createServer, type Socket } from 'node:net';
 import { test } from 'node:test';
-import type { JupyterRoute } from '../../../src/domain/jupyter-route.ts';
+import type { JupyterRoute } from '../../../src/domain/jupyter/jupyter-route.ts';
 import { createReadinessProbe } from '../../../src/gateway/readiness.ts';
 import { listening } from '../../contract/servers.ts';
-import { until, within } from '../../deadline.ts';
+import { until, within } from '../../support/deadline.ts';
 
 test('an expired certificate or a missing route fails readiness without a probe', async () => {
   const reason = async (expiresMs: number | undefined): Promise<string | null> => {

@@ -15,7 +15,7 @@ import { definitionOf } from '#inspector/definition.ts';
 import type { StateDefinition } from '#inspector/feed-format.ts';
 import { containerMachine } from '../../../src/machines/container.machine.ts';
 import { gatewayMachine } from '../../../src/machines/gateway.machine.ts';
-import { within } from '../../deadline.ts';
+import { within } from '../../support/deadline.ts';
 import { storageMachine } from '../../../src/machines/storage.machine.ts';
 import { differences } from '../../../src/cli/generated-files.ts';
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { ContainerReport } from '../../../src/domain/container-reports.ts';
-import { defaultCommands } from '../../../src/domain/operator-commands.ts';
+import type { ContainerReport } from '../../../src/domain/containers/container-reports.ts';
+import { defaultCommands } from '../../../src/domain/changes/operator-commands.ts';
 import { createClusterFacts, statePath, type ClusterSnapshot } from '../../../src/inspector/cluster-facts.ts';
 import { manualClock } from './parts.ts';
 

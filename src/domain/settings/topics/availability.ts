@@ -1,6 +1,6 @@
-import { maxEtcdQuotaMib } from '../../etcd-limits.ts';
-import { kernelPlacements } from '../../kernels.ts';
-import { quorumLossPolicies } from '../../quorum-recovery.ts';
+import { maxEtcdQuotaMib } from '../../etcd/etcd-limits.ts';
+import { kernelPlacements } from '../../jupyter/kernels.ts';
+import { quorumLossPolicies } from '../../etcd/quorum-recovery.ts';
 import { setting, topic } from '../spec.ts';
 import { mebibytes, milliseconds, oneOf, orWord, wholeNumber } from '../values.ts';
 

@@ -1,5 +1,5 @@
-import { locationForms, parseLocation } from '../../backup-location.ts';
-import { parseTimeOfDay } from '../../time-of-day.ts';
+import { locationForms, parseLocation } from '../../backup/backup-location.ts';
+import { parseTimeOfDay } from '../../backup/time-of-day.ts';
 import { setting, topic, type ValueKind } from '../spec.ts';
 import { duration, matching, orWord, path, pathOrUrl, wholeNumber, withAliases } from '../values.ts';
 

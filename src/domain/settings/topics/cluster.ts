@@ -1,4 +1,4 @@
-import { sizes } from '../../operator-commands.ts';
+import { sizes } from '../../changes/operator-commands.ts';
 import { setting, topic } from '../spec.ts';
 import { anyText, decimal, listOf, matching, mebibytes, oneOf, path, wholeNumber } from '../values.ts';
 

@@ -1,5 +1,5 @@
 import { formatAddress, isIpv4, isWithin, parseNetwork } from '../../../util/ipv4.ts';
-import { parseMasters } from '../../masters.ts';
+import { parseMasters } from '../../mesos/masters.ts';
 import { hostList, sshUserPattern } from '../host-list.ts';
 import { setting, topic, type ValueKind } from '../spec.ts';
 import { matching, oneOf, path, wholeNumber } from '../values.ts';

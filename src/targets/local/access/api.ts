@@ -1,9 +1,9 @@
 import { ApiClient } from '../../../api/client.ts';
-import type { ClusterStatus } from '../../../domain/status.ts';
+import type { ClusterStatus } from '../../../domain/monitoring/status.ts';
 import { readClusterFiles, socketPath } from './cluster-files.ts';
 import { completeStatus, upgradeRequired } from './earlier-release.ts';
 import { tearDown as tearDownRoute } from '../../../api/routes/cluster.ts';
-import type { OperatorCommand } from '../../../domain/operator-commands.ts';
+import type { OperatorCommand } from '../../../domain/changes/operator-commands.ts';
 import { succeeds } from '../../../util/attempt.ts';
 
 /** @throws {RegentError} `REGENT_NOT_UP` unless the cluster has been started; its daemon may be down */

@@ -2,7 +2,7 @@
 import { RegentError } from '../../../domain/errors.ts';
 import { fromLegacySentence } from '../../../domain/events/legacy.ts';
 import { hint } from '../../../domain/hint.ts';
-import type { ClusterStatus, EventLogEntry } from '../../../domain/status.ts';
+import type { ClusterStatus, EventLogEntry } from '../../../domain/monitoring/status.ts';
 import { readConfig } from './cluster-files.ts';
 
 type AddedFields = 'electionTimes' | 'snapshots' | 'starved';

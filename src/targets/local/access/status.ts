@@ -15,7 +15,7 @@ import { commandVersion } from '../../../provision/versions/manifest.ts';
 import { readUpgradeRecord } from '../upgrade/record.ts';
 import { runningVersion } from '../versions/running.ts';
 import { freeMibAt } from '../../../util/files.ts';
-import { minFreeMib } from '../../../domain/host-health.ts';
+import { minFreeMib } from '../../../domain/monitoring/host-health.ts';
 import { succeeds } from '../../../util/attempt.ts';
 import { readStatus } from './api.ts';
 import { enginePings } from './docker.ts';

@@ -9,8 +9,8 @@ import { formatOf, readDescription, type LocalCluster } from '../description.ts'
 import { keyPath, readClusterFiles } from './cluster-files.ts';
 import { upgradeRequired } from './earlier-release.ts';
 import { grantLogin, type LoginGrant } from '../../../adapters/ssh/operator-login.ts';
-import type { NamedContainer } from '../../../domain/find-container.ts';
-import { nameAt } from '../../../domain/naming.ts';
+import type { NamedContainer } from '../../../domain/containers/find-container.ts';
+import { nameAt } from '../../../domain/containers/naming.ts';
 
 /** Only the daemon creates or migrates the key file and the secrets. */
 export function openReadOnlyStore({ name, infraEtcd }: LocalCluster): ClusterStore {

@@ -1,6 +1,6 @@
 /** Repeats a scenario's leader kill on the running cluster, and reports which member etcd elects, in which term, and how soon. */
 import { RegentError } from '../../../domain/errors.ts';
-import type { Leader } from '../../../domain/leadership.ts';
+import type { Leader } from '../../../domain/etcd/leadership.ts';
 import { play, type Frame, type Scenario } from '../../../labs/engine/scenario.ts';
 import { waitUntil } from '../../../util/wait.ts';
 import { endpointOf, faults, observeRoles } from '../../../verify/chaos/faults.ts';

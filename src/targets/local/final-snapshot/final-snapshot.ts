@@ -1,7 +1,7 @@
 /** The snapshot that `down` takes, which contains every acknowledged write. */
 import { RegentError } from '../../../domain/errors.ts';
-import { hasLeader, possiblyAhead, rankSources, type Survey } from '../../../domain/snapshot-source.ts';
-import type { Snapshot } from '../../../domain/snapshots.ts';
+import { hasLeader, possiblyAhead, rankSources, type Survey } from '../../../domain/etcd/snapshot-source.ts';
+import type { Snapshot } from '../../../domain/etcd/snapshots.ts';
 import { poll } from '../../../util/wait.ts';
 import { openMembers, type Members } from './members.ts';
 import type { LocalCluster } from '../description.ts';

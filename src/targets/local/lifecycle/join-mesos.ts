@@ -3,7 +3,7 @@ import type { MesosAccess } from '../../../adapters/mesos/access.ts';
 import { callOperator, agentsOf, type MesosAgent } from '../../../adapters/mesos/operator.ts';
 import { agentFlagsOf } from '../../../adapters/mesos-containerizer/agent.ts';
 import { MachineError, errorMessageOf } from '../../../domain/errors.ts';
-import type { Containerizer } from '../../../domain/task-info.ts';
+import type { Containerizer } from '../../../domain/mesos/task-info.ts';
 import { poll } from '../../../util/wait.ts';
 import type { LocalCluster } from '../description.ts';
 

@@ -2,7 +2,7 @@
 import { existsSync } from 'node:fs';
 import { RegentError, errorMessageOf } from '../../../domain/errors.ts';
 import { hint } from '../../../domain/hint.ts';
-import type { Snapshot } from '../../../domain/snapshots.ts';
+import type { Snapshot } from '../../../domain/etcd/snapshots.ts';
 import { settlePendingChange } from '../apply/pending-change.ts';
 import { alignBootService, uninstallBootService, isBootServiceInstalled } from '../boot-service.ts';
 import {

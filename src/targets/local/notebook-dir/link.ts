@@ -4,7 +4,7 @@
  */
 import { lchownSync, lstatSync, readdirSync, readlinkSync, renameSync, rmdirSync, symlinkSync, unlinkSync } from 'node:fs';
 import { join } from 'node:path';
-import { notebookDirMountPoint } from '../../../domain/task-info.ts';
+import { notebookDirMountPoint } from '../../../domain/mesos/task-info.ts';
 import { chownShare } from '../../../provision/owned-folder.ts';
 import { agentFolders } from '../agent-mounts.ts';
 import type { LocalCluster } from '../description.ts';

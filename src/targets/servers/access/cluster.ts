@@ -1,7 +1,7 @@
 import { hasCode } from '../../../api/errors.ts';
 import { controlHosts } from '../deployment.ts';
 import { askHost, type Reply } from '../protocol.ts';
-import type { ClusterStatus } from '../../../domain/status.ts';
+import type { ClusterStatus } from '../../../domain/monitoring/status.ts';
 import { clientFor, fromWorkstation, throughHosts } from './daemon-access.ts';
 import { jupyterUrl } from './jupyter-url.ts';
 import type { DeployedSelection } from './selection.ts';

@@ -1,7 +1,7 @@
 /** `doctor` for servers: the preflight of `deploy` if there is a file, and the services if the cluster is deployed. */
 import { hasCode } from '../../../api/errors.ts';
 import { surveyHosts } from '../host-service/survey.ts';
-import { addressProblems, hostProblems, quorumProblems, standInNotice } from '../../../domain/host-health.ts';
+import { addressProblems, hostProblems, quorumProblems, standInNotice } from '../../../domain/monitoring/host-health.ts';
 import type { Options } from '../../../config/options.ts';
 import { readClusterFile } from '../workstation/cluster-file.ts';
 import { converge } from '../workstation/converge.ts';

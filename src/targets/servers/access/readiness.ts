@@ -2,7 +2,7 @@ import { probeGateway } from '../../../adapters/readiness.ts';
 import { hasCode } from '../../../api/errors.ts';
 import { getReadiness } from '../../../api/routes/monitoring.ts';
 import { controlHosts, type Deployment } from '../deployment.ts';
-import type { Readiness } from '../../../domain/readiness.ts';
+import type { Readiness } from '../../../domain/monitoring/readiness.ts';
 import { deployedCluster } from './cluster.ts';
 import type { DeployedSelection } from './selection.ts';
 

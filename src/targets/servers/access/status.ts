@@ -2,8 +2,8 @@
 import { encodeError } from '../../../api/errors.ts';
 import { surveyHosts } from '../host-service/survey.ts';
 import { RegentError } from '../../../domain/errors.ts';
-import { deploymentProblems, quorumProblems } from '../../../domain/host-health.ts';
-import type { ClusterStatus } from '../../../domain/status.ts';
+import { deploymentProblems, quorumProblems } from '../../../domain/monitoring/host-health.ts';
+import type { ClusterStatus } from '../../../domain/monitoring/status.ts';
 import { statusIfActive, type Connection } from './cluster.ts';
 import { deploymentLines, hostTable } from '../../status/hosts-text.ts';
 import { jupyterUrl } from './jupyter-url.ts';

@@ -8,7 +8,7 @@ import { probeGateway } from '../../../adapters/readiness.ts';
 import { defaultSocketPath } from '../../../api/socket-path.ts';
 import { openConnection } from '../../../api/transport.ts';
 import { createEtcdJsonClient } from '../../../adapters/clients/etcd-json.ts';
-import type { HostReport, ServiceStatus } from '../../../domain/host-health.ts';
+import type { HostReport, ServiceStatus } from '../../../domain/monitoring/host-health.ts';
 import { isControlHost } from '../deployment.ts';
 import type { Placement } from '../part.ts';
 import { infraEtcdAccess } from '../parts/etcd-access.ts';

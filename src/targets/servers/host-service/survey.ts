@@ -1,5 +1,5 @@
 import { errorMessageOf } from '../../../domain/errors.ts';
-import type { DeploymentStatus, HostStatus } from '../../../domain/host-health.ts';
+import type { DeploymentStatus, HostStatus } from '../../../domain/monitoring/host-health.ts';
 import { isControlHost, type Deployment } from '../deployment.ts';
 import { askHost, type OpenHost } from '../protocol.ts';
 

@@ -1,6 +1,6 @@
 /** The systemd units of a deployment on this host. */
 import { join } from 'node:path';
-import type { ServiceStatus } from '../../../domain/host-health.ts';
+import type { ServiceStatus } from '../../../domain/monitoring/host-health.ts';
 import { readLedger } from '../host/ledger.ts';
 import type { Placement } from '../part.ts';
 import { readIfPresent } from '../parts/support.ts';

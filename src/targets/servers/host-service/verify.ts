@@ -16,7 +16,7 @@ import { HostCall, type Inventory } from '../protocol.ts';
 import { surveyHosts } from './survey.ts';
 import type { Placement } from '../part.ts';
 import { errorMessageOf } from '../../../domain/errors.ts';
-import { addressProblems, hostProblems, type DeploymentStatus } from '../../../domain/host-health.ts';
+import { addressProblems, hostProblems, type DeploymentStatus } from '../../../domain/monitoring/host-health.ts';
 import { isWithin } from '../../../util/ipv4.ts';
 import { mesosAgentPort } from '../../../provision/mesos.ts';
 import { openSshView } from '../../verify/ssh-view.ts';

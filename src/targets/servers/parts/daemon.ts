@@ -2,7 +2,7 @@
 import { existsSync, statSync } from 'node:fs';
 import { stringify } from 'yaml';
 import { configuredAccess, fileVariables } from '../../../adapters/backup/access.ts';
-import { parseLocation } from '../../../domain/backup-location.ts';
+import { parseLocation } from '../../../domain/backup/backup-location.ts';
 import { UsageError } from '../../../domain/errors.ts';
 import { settingSpecs } from '../../../domain/settings.ts';
 import { accepts } from '../../../provision/bricks.ts';

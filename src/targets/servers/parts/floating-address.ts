@@ -1,7 +1,7 @@
 /** keepalived keeps the floating address on a control host whose gateway can serve. */
 import { statSync } from 'node:fs';
 import { join } from 'node:path';
-import { cloudAdvice, vrrpAdvice } from '../../../domain/host-health.ts';
+import { cloudAdvice, vrrpAdvice } from '../../../domain/monitoring/host-health.ts';
 import { accepts } from '../../../provision/bricks.ts';
 import { lowMemoryFlags, regentProgram } from '../../../provision/program.ts';
 import { controlHosts, isControlHost } from '../deployment.ts';

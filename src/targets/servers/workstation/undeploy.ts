@@ -6,7 +6,7 @@ import { requireNone } from '../plan/problems.ts';
 import { inParallel, type Server } from '../server.ts';
 import { undeployFleet } from '../undeploy.ts';
 import { RegentError, errorMessageOf } from '../../../domain/errors.ts';
-import type { Snapshot } from '../../../domain/snapshots.ts';
+import type { Snapshot } from '../../../domain/etcd/snapshots.ts';
 import { RelayedApi } from './relayed-api.ts';
 import { programArtifacts } from './artifacts.ts';
 import type { ClusterFile } from './cluster-file.ts';

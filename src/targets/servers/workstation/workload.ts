@@ -4,7 +4,7 @@ import type { Server } from '../server.ts';
 import type { Workload } from '../steps/session.ts';
 import { errorMessageOf } from '../../../domain/errors.ts';
 import { externalMesosMemoryMib } from '../../../domain/settings/topics/cluster.ts';
-import { isOperational, type ClusterStatus } from '../../../domain/status.ts';
+import { isOperational, type ClusterStatus } from '../../../domain/monitoring/status.ts';
 import { changeOf } from '../../operations/change-request.ts';
 import { untilMoved, type KernelWaitRequest } from '../../operations/kernel-wait.ts';
 import type { Output } from '../../../util/output.ts';

@@ -2,7 +2,7 @@
 import type { IncomingMessage } from 'node:http';
 import { Agent, get } from 'node:https';
 import { json } from 'node:stream/consumers';
-import { readinessPath, readinessTimeoutMs } from '../../../../domain/readiness.ts';
+import { readinessPath, readinessTimeoutMs } from '../../../../domain/monitoring/readiness.ts';
 import type { GatewayState } from './eligibility.ts';
 
 const routeTimeoutMs = 1_500;

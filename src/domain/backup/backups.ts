@@ -1,0 +1,65 @@
+/** Backups in a repository: which ones expire, and when the next one is due. */
+import { durationMs } from '../settings/units.ts';
+import { nextOccurrenceMs, type TimeOfDay } from './time-of-day.ts';
+
+/** A complete backup. Times are milliseconds since the epoch. */
+export interface Backup {
+  readonly id: string;
+  readonly cluster: string;
+  /** Derived from the key file. It distinguishes clusters that have the same name, and survives a restore. */
+  readonly clusterId: string;
+  /** When the backup started. */
+  readonly atMs: number;
+  /** The size before deduplication and compression. */
+  readonly bytes: number;
+}
+
+export interface BackupResult extends Backup {
+  readonly warnings: readonly string[];
+}
+
+export interface BackupStatus {
+  /** The configured repository. */
+  readonly repository: string | null;
+  /** `null` if backups are not scheduled. */
+  readonly intervalMs: number | null;
+  readonly nextAtMs: number | null;
+  readonly isRunning: boolean;
+  readonly lastSuccess: Backup | null;
+  /** May be older than `lastSuccess`. */
+  readonly lastFailure: { readonly atMs: number; readonly code: string; readonly message: string } | null;
+}
+
+const keptAtAnyAge = 3;
+const retryMs = 5 * 60_000;
+
+/**
+ * Returns when the next backup is due. It depends only on the last one, so another daemon continues the schedule, and any number of missed
+ * times cause one backup. If a wrong clock dated the last one in the future, the delay is still at most one interval.
+ */
+export function nextBackupMs(intervalMs: number, nowMs: number, last: Backup | 'failed' | null, time: TimeOfDay | null): number {
+  if (last === 'failed') return nowMs + Math.min(retryMs, intervalMs);
+  if (last === null) return nowMs;
+  const lastMs = Math.min(last.atMs, nowMs);
+  return Math.max(nowMs, time === null ? lastMs + intervalMs : nextOccurrenceMs(time, intervalMs, lastMs));
+}
+
+export type ClusterIdentity = Pick<Backup, 'cluster' | 'clusterId'>;
+
+export const isSameCluster = (a: ClusterIdentity, b: ClusterIdentity): boolean => a.cluster === b.cluster && a.clusterId === b.clusterId;
+
+export const newestFirst = <T extends Backup>(backups: readonly T[]): readonly T[] => backups.toSorted((a, b) => b.atMs - a.atMs);
+
+/**
+ * The earlier backups to delete once `latest` is complete. Those of other clusters never expire.
+ *
+ * @param keep a count that includes `latest`, a duration, or `all`
+ */
+export function expiredBackups<T extends Backup>(earlier: readonly T[], latest: Backup, keep: string): readonly T[] {
+  const own = newestFirst(earlier).filter((backup) => isSameCluster(backup, latest) && backup.id !== latest.id);
+  const keepMs = durationMs(keep);
+  // Ages count from the previous backup, so that the first one after a restore or a long outage does not delete all others.
+  const referenceMs = Math.min(own[0]?.atMs ?? Infinity, latest.atMs);
+  if (keepMs !== null) return own.slice(keptAtAnyAge - 1).filter(({ atMs }) => atMs < referenceMs - keepMs);
+  return /^[1-9]\d*$/.test(keep) ? own.slice(Number(keep) - 1) : [];
+}

@@ -1,0 +1,80 @@
+import { isKernelWaitMs, type KernelPlacement, type PlannedCause } from '../jupyter/kernels.ts';
+
+/** The operator commands that stay in effect until they are reverted. They are stored, so that the next daemon applies them too. */
+export interface StoredCommands {
+  /** While paused, Regent makes no changes or repairs, and running containers keep running. */
+  readonly isPaused: boolean;
+  /** Hostnames of agents on which no container may run. */
+  readonly drained: readonly string[];
+  /** The desired number of containers; `null` for the number that the daemon was started with. */
+  readonly size: number | null;
+  /** Overrides the `log-level` setting. */
+  readonly logLevel?: string;
+  /** Overrides the `kernels` setting. */
+  readonly kernels?: KernelPlacement;
+  /** How long a planned removal waits for busy kernels, by cause. Set only if the latest command of that kind specified it. */
+  readonly kernelWaitsMs?: Readonly<Partial<Record<PlannedCause, number>>>;
+  /** Overrides the `egress` setting. */
+  readonly egress?: string;
+}
+
+/** The allowed cluster sizes. Fewer than three members cannot tolerate a failure, and each additional one slows every write. */
+export const sizes = { least: 3, most: 9 } as const;
+
+/** An operator command, as an event for the cluster statechart. */
+export type OperatorCommand =
+  | { readonly type: 'cluster.pause' }
+  | { readonly type: 'cluster.resume' }
+  | { readonly type: 'agent.drain'; readonly hostname: string; readonly kernelWaitMs?: number }
+  | { readonly type: 'agent.undrain'; readonly hostname: string }
+  | { readonly type: 'cluster.scale'; readonly size: number; readonly kernelWaitMs?: number }
+  /** Forces a new etcd cluster after a quorum loss, from this container or, with `null`, from the most up-to-date survivor. */
+  | { readonly type: 'etcd.recover'; readonly taskId: string | null }
+  /** Rebalances now: moves containers that share an agent to less loaded ones. */
+  | { readonly type: 'containers.spread'; readonly kernelWaitMs?: number }
+  | SnapshotCommand;
+
+/** A command to take or restore a snapshot of the cluster etcd. */
+export type SnapshotCommand = { readonly type: 'etcd.snapshot' } | { readonly type: 'etcd.restore'; readonly file: string };
+
+/** Parses a command from JSON; returns `null` if it is invalid. */
+export function parseOperatorCommand(text: string): OperatorCommand | null {
+  try {
+    const { type, hostname, taskId, file, size, kernelWaitMs } = (JSON.parse(text) ?? {}) as Readonly<Record<string, unknown>>;
+    if (kernelWaitMs !== undefined && !isKernelWaitMs(kernelWaitMs)) return null;
+    const wait = kernelWaitMs === undefined ? {} : { kernelWaitMs };
+    if (type === 'cluster.pause' || type === 'cluster.resume' || type === 'etcd.snapshot') return { type };
+    if (type === 'containers.spread') return { type, ...wait };
+    if (type === 'cluster.scale') return isSize(size) ? { type, size, ...wait } : null;
+    if (type === 'etcd.recover') return taskId === null || typeof taskId === 'string' ? { type, taskId } : null;
+    if (type === 'etcd.restore') return typeof file === 'string' ? { type, file } : null;
+    if ((type !== 'agent.drain' && type !== 'agent.undrain') || typeof hostname !== 'string' || hostname === '') return null;
+    return type === 'agent.drain' ? { type, hostname, ...wait } : { type, hostname };
+  } catch {
+    return null;
+  }
+}
+
+export const defaultCommands: StoredCommands = { isPaused: false, drained: [], size: null };
+
+export function isSize(value: unknown): value is number {
+  return Number.isInteger(value) && (value as number) >= sizes.least && (value as number) <= sizes.most;
+}
+
+export function drain(orders: StoredCommands, hostname: string): StoredCommands {
+  return orders.drained.includes(hostname) ? orders : { ...orders, drained: [...orders.drained, hostname].toSorted() };
+}
+
+/** @param waitMs `undefined` restores the default */
+export function withKernelWait(
+  { kernelWaitsMs, ...orders }: StoredCommands,
+  cause: PlannedCause,
+  waitMs: number | undefined,
+): StoredCommands {
+  const waits = Object.entries({ ...kernelWaitsMs, [cause]: waitMs }).filter(([, ms]) => ms !== undefined);
+  return waits.length === 0 ? orders : { ...orders, kernelWaitsMs: Object.fromEntries(waits) };
+}
+
+export function undrain(orders: StoredCommands, hostname: string): StoredCommands {
+  return { ...orders, drained: orders.drained.filter((each) => each !== hostname) };
+}

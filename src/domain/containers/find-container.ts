@@ -1,0 +1,19 @@
+import { UsageError } from '../errors.ts';
+import type { ContainerStatus } from '../monitoring/status.ts';
+
+export type NamedContainer = Pick<ContainerStatus, 'name' | 'taskId' | 'address'>;
+
+/** @throws {UsageError} if no container has that hostname or task id */
+export function findContainer(wanted: string, containers: readonly NamedContainer[]): NamedContainer {
+  const found = containers.find(({ name, taskId }) => name === wanted || taskId === wanted);
+  if (found !== undefined) return found;
+  const known = containers.map(({ name, taskId }) => name ?? taskId).toSorted();
+  throw new UsageError(`no container is called "${wanted}"`, { next: `There are: ${known.join(', ') || 'none'}.` });
+}
+
+/** @throws {UsageError} also if the container has no address */
+export function findRunningContainer(wanted: string, containers: readonly NamedContainer[]): { taskId: string; address: string } {
+  const { taskId, address } = findContainer(wanted, containers);
+  if (address === null) throw new UsageError(`the container ${wanted} is not running`, { next: 'Run `./regent status`.' });
+  return { taskId, address };
+}

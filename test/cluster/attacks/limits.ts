@@ -1,0 +1,80 @@
+/** A notebook that exceeds its container's limits. Each test also checks that no container was replaced. */
+import assert from 'node:assert/strict';
+import { readlinkSync } from 'node:fs';
+import { after, afterEach, before, beforeEach, test } from 'node:test';
+import { readClusterFiles } from '../../../src/targets/local/access/cluster-files.ts';
+import { openChaosCluster } from '../../../src/targets/local/chaos/cluster.ts';
+import type { ChaosCluster } from '../../../src/verify/chaos/cluster.ts';
+import { until } from '../../support/deadline.ts';
+import { api, startKernel } from '../rig/lifecycle/notebook-user.ts';
+import { healthy, name } from '../rig/test-cluster.ts';
+import { follower, initPid, inside, leader, status } from './shells.ts';
+
+const containerIds = async (): Promise<readonly string[]> => (await healthy()).containers.map(({ containerId }) => containerId ?? '');
+const memMib = (): number => Number(readClusterFiles(name).settings['mem']);
+
+export function limitTests(): void {
+  let world: ChaosCluster;
+  let original: readonly string[];
+
+  before(async () => void (world = await openChaosCluster(name)));
+  after(() => world.close());
+  beforeEach(async () => void (original = await containerIds()));
+  afterEach(async () => {
+    assert.deepEqual(await containerIds(), original);
+    const headers = { authorization: `token ${world.token}` };
+    for (const { id } of await api<{ id: string }[]>(world, 'GET', 'sessions'))
+      await world.outside.ask(`/api/sessions/${id}`, { method: 'DELETE', headers });
+  });
+
+  test('a cell that allocates more than mem kills only its own kernel, and the event names the notebook', async () => {
+    const bystander = await startKernel(world, 'bystander.ipynb');
+    const greedy = await startKernel(world, 'greedy.ipynb');
+    await bystander('answer = 42');
+    greedy(`held = [b"x" * (1 << 20) for _ in range(${memMib() + 256})]`).catch(() => undefined);
+    const loss = async () => (await status()).decisions.find(({ code }) => code === 'kernel.killed' || code === 'container.lost');
+    const killed = async () =>
+      (await status()).decisions.find(({ code, fields }) => code === 'kernel.killed' && fields.notebook === 'greedy.ipynb');
+    const isOver = async (): Promise<boolean> => (await killed()) !== undefined || (await containerIds()).join() !== original.join();
+    await until('the kernel or its container is killed', isOver, 120_000, 250);
+    assert.partialDeepStrictEqual((await killed()) ?? (await loss()), { code: 'kernel.killed', fields: { outOfMemory: true } });
+    assert.equal(await bystander('print(answer)'), '42');
+  });
+
+  test('checkpoints and the placement of kernels know the limit, and a kernel cannot swap', async () => {
+    const id = await leader();
+    const program = 'from regent_checkpoint.memory import available_bytes; print(available_bytes() >> 20)';
+    const { out, err } = await inside(id, `cd /usr/lib/regent/python && /opt/jupyter/bin/python -Bc '${program}'`);
+    assert.ok(Number(out) > memMib() / 2 && Number(out) < memMib(), out + err);
+    // The innermost cgroup comes first. On version 1 the limit covers memory and swap together.
+    const files = 'memory/regent/memory.memsw.limit_in_bytes memory/memory.memsw.limit_in_bytes memory.swap.max';
+    const { out: swap } = await inside(id, `cd /sys/fs/cgroup; cat ${files} | head -n 1`);
+    assert.ok([`${memMib() * 1024 ** 2}\n`, '0\n'].includes(swap), swap);
+  });
+
+  test('/dev/shm has the documented size, and a larger write fails', async () => {
+    const script = `head -c ${memMib() + 256}M /dev/zero > /dev/shm/big; stat -c %s /dev/shm/big; rm /dev/shm/big`;
+    const { out, err } = await inside(await follower(), script, undefined, 180_000);
+    assert.match(err, /No space left/);
+    assert.equal(Number(out) / 1024 ** 2, memMib() - 256);
+  });
+
+  test('each container has an IPC namespace of its own', async () => {
+    const pids = [process.pid, ...(await Promise.all(original.map(initPid)))];
+    assert.equal(new Set(pids.map((pid) => readlinkSync(`/proc/${pid}/ns/ipc`))).size, pids.length);
+  });
+
+  test('a kernel cannot start 1,500 threads', async () => {
+    const run = await startKernel(world, 'threads.ipynb');
+    const started = await run(`import threading
+threads, done = [], threading.Event()
+try:
+    while len(threads) < 1500:
+        thread = threading.Thread(target=done.wait); thread.start(); threads.append(thread)
+except RuntimeError: pass
+done.set()
+for thread in threads: thread.join()
+print(len(threads))`);
+    assert.ok(Number(started) > 512 && Number(started) < 1_024, started);
+  });
+}

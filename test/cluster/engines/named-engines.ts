@@ -1,0 +1,58 @@
+/** Starts the Mesos and the Calico that the environment names for the test cluster, as docs/real-engines.md tells a user to. */
+import { spawn, type ChildProcess } from 'node:child_process';
+import { once } from 'node:events';
+import { closeSync, globSync, mkdtempSync, openSync, symlinkSync, writeFileSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import { tryRead } from '../../../src/util/files.ts';
+import { command } from '../../../src/util/process.ts';
+import { until } from '../../support/deadline.ts';
+import { main, name, scratch } from '../rig/test-cluster.ts';
+import { find, mesosCommands, type Infrastructure } from './mesos-commands.ts';
+
+const { REGENT_TEST_MESOS: mesosFolder, REGENT_TEST_CALICO: calicoFolder } = process.env;
+const running: ChildProcess[] = [];
+
+/** Returns the options of `up`. An engine whose variable is not set stays embedded. */
+export async function startEngines(upOptions: readonly string[]): Promise<readonly string[]> {
+  const calico = calicoFolder === undefined ? [] : ['--calico-bin', linkCalico(calicoFolder)];
+  // `rig up` makes the mounts, so the `up` that follows cannot choose others.
+  const mounts = upOptions.flatMap((flag, k) => (['--share-cache', '--notebook-dir'].includes(flag) ? upOptions.slice(k, k + 2) : []));
+  return [...calico, ...(mesosFolder === undefined ? [] : await startMesos(mesosFolder, [...calico, ...mounts]))];
+}
+
+/** `down` does not stop the master. */
+export async function stopEngines(): Promise<void> {
+  for (const child of running.splice(0)) if (child.kill('SIGKILL')) await once(child, 'exit');
+}
+
+function linkCalico(folder: string): string {
+  const links = mkdtempSync(join(scratch, 'calico-'));
+  for (const plugin of ['calico', 'calico-ipam']) symlinkSync(resolve(folder, find(folder, '{,bin/,bin/cni/}calico')), join(links, plugin));
+  symlinkSync(resolve(folder, find(folder, '{,bin/}calico-felix')), join(links, 'calico-felix'));
+  return links;
+}
+
+async function startMesos(folder: string, options: readonly string[]): Promise<readonly string[]> {
+  await stopEngines();
+  const rigUp = [main, 'rig', 'up', '--name', name, '--json', '--quiet', ...options];
+  const infrastructure = JSON.parse(await command(process.execPath, rigUp, { timeoutMs: 900_000 })) as Infrastructure;
+
+  const files = mkdtempSync(join(scratch, 'mesos-'));
+  const mesos = mesosCommands(infrastructure, { folder, secretsFolder: files, path: process.env['PATH'] ?? '' });
+  for (const [path, content] of Object.entries(mesos.secretFiles)) writeFileSync(path, content, { mode: 0o600 });
+  for (const [log, [program = '', ...args]] of Object.entries(mesos.commands)) {
+    const output = openSync(join(files, `${log}.log`), 'w');
+    running.push(spawn(program, args, { env: { ...process.env, ...mesos.environment }, stdio: ['ignore', output, output] }));
+    closeSync(output);
+  }
+
+  const isUp = async (): Promise<boolean> => (await fetch(`http://${infrastructure.master}/health`).catch(() => null))?.ok === true;
+  await until('the Mesos master responds', isUp, 60_000, 250);
+  return mesos.upOptions;
+}
+
+/** The last lines that each program of Mesos has logged. */
+export function engineLogs(): string {
+  const logs = globSync(join(scratch, 'mesos-*/*.log'));
+  return logs.map((log) => `${log}:\n${tryRead(log)?.split('\n').slice(-20).join('\n')}`).join('\n');
+}

@@ -1,0 +1,60 @@
+/** What JupyterLab's status bar learns from the daemon. */
+import assert from 'node:assert/strict';
+import { isDeepStrictEqual } from 'node:util';
+import { GatewayClient } from '../../../../src/adapters/gateway-client.ts';
+import { readClusterFiles } from '../../../../src/targets/local/access/cluster-files.ts';
+import { brickStates } from '../../../../src/targets/local/bricks.ts';
+import { servicesFolder } from '../../../../src/targets/local/description.ts';
+import { startService, stopService } from '../../../../src/targets/local/services.ts';
+import { daemonNames } from '../../../../src/targets/local/settings.ts';
+import { slowTest } from '../../../support/extent.ts';
+import { until } from '../../../support/deadline.ts';
+import { healthy, listen, name, regent } from '../test-cluster.ts';
+
+export function statusBarTests(): void {
+  slowTest('Jupyter reports a dead brick, a pause and a dead daemon, and health after a switchover', async (t) => {
+    const { cluster, settings } = readClusterFiles(name);
+    const [token, services] = [await regent('token'), servicesFolder(cluster)];
+    const gateway = new GatewayClient(listen, settings['tls-cert'], { baseUrl: settings['base-url'] ?? '/' });
+    t.after(() => gateway.close());
+    const read = async (): Promise<readonly unknown[]> => {
+      const response = await gateway.ask(`/api/regent/status?token=${token}`);
+      const { health, daemon, replicas } = (response.ok ? await response.json() : {}) as Record<string, unknown>;
+      return [health, daemon, replicas];
+    };
+    const reports = (...expected: readonly unknown[]): Promise<unknown> =>
+      until('the status arrives', async () => isDeepStrictEqual(await read(), expected), 60_000, 500).catch(async () =>
+        assert.deepEqual(await read(), expected),
+      );
+    const all = { online: 3, total: 3 };
+
+    await regent('switchover');
+    await reports('healthy', 'active', all);
+
+    await regent('pause');
+    try {
+      await reports('degraded', 'paused', all);
+    } finally {
+      await regent('resume');
+    }
+
+    const pid = (await brickStates(cluster))[2]?.pid ?? assert.fail('the third brick is offline');
+    await stopService(services, 'bricks-agent3');
+    process.kill(pid, 'SIGKILL');
+    try {
+      await reports('degraded', 'active', { online: 2, total: 3 });
+    } finally {
+      await startService(services, 'bricks-agent3');
+    }
+
+    const daemons = daemonNames(Number(settings['standbys'] ?? 0));
+    await Promise.all(daemons.map((daemon) => stopService(services, daemon)));
+    try {
+      await reports('degraded', 'unresponsive', 'unknown');
+    } finally {
+      await Promise.all(daemons.map((daemon) => startService(services, daemon)));
+    }
+    await healthy();
+    await reports('healthy', 'active', all);
+  });
+}

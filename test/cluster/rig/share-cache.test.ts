@@ -1,0 +1,131 @@
+/** Hunts for stale reads on the caching mount, with the file model of `chaos mix` as the judge. Needs no cluster. */
+import assert from 'node:assert/strict';
+import { after, before, describe, test } from 'node:test';
+import { slowTest } from '../../support/extent.ts';
+import { countUnderLock, createHunt, everyChange, type Hunt } from './share-cache/hunt.ts';
+import { createVolume, type Volume } from './share-cache/volume.ts';
+
+describe('the caching mount', { skip: process.getuid?.() === 0 ? false : 'needs root' }, () => {
+  const cleanup = new AsyncDisposableStack();
+  let volume: Volume;
+  const python = (...argv: readonly string[]): Promise<string> => volume.run('python3', '-IBS', ...argv);
+
+  before(async () => {
+    volume = await createVolume(cleanup);
+    await volume.mount();
+  });
+  after(() => cleanup.disposeAsync());
+
+  const hunter = (folder: string, shares = volume.shares): Promise<Hunt> => createHunt(volume, folder, shares);
+
+  /** The brick keeps an older, shorter `a` and a `b` that no longer exists. */
+  async function outdatedBrick(brick: number): Promise<void> {
+    const hunt = await hunter(`outdated-${brick}`);
+    await hunt(['a', 'b'].map((file) => ({ kind: 'overwrite', file, data: 'old' })));
+    await volume.killBrick(brick);
+    await hunt([
+      { kind: 'overwrite', file: 'a', data: 'new and longer' },
+      { kind: 'delete', file: 'b' },
+    ]);
+    await volume.restartBricks();
+    await hunt([]);
+    await volume.sh(volume.killClient);
+    await volume.mount();
+    await hunt([{ kind: 'append', file: 'a', data: '!' }]);
+    const [violations] = await Promise.all([hunt(everyChange), volume.heal()]);
+    assert.deepEqual([...violations, ...(await hunt([]))], []);
+  }
+
+  test('every agent sees each change at once, while others read', async () => {
+    assert.deepEqual(await (await hunter('healthy'))(everyChange), []);
+  });
+
+  test('control: the model finds stale reads if a change does not invalidate the cache', async () => {
+    const hunt = await hunter('control', [volume.shares[0] ?? '', await volume.mountAgain()]);
+    // The cached name leads to the old file, which the link keeps alive. Writing v2 in place would race with reads that refresh the cache.
+    const violations = await hunt([
+      { kind: 'overwrite', file: 'a', data: 'v1' },
+      { kind: 'replace', file: 'a', data: 'v2', keep: 'linked' },
+    ]);
+    assert.match(violations.join('\n'), /^stale: .* read a as "v1" instead of "v2"/m);
+  });
+
+  test('no increment under a POSIX lock is lost, although each agent keeps the file open', async () => {
+    assert.equal(await countUnderLock(volume, volume.shares, 20), 60);
+  });
+
+  test('names and attributes come from the cache, but nothing can be opened on a dead mount', async () => {
+    const script = `cd ${volume.shares[1]}; echo old >kept; stat kept >/dev/null; ${volume.killClient}; stat -c %s kept; ! cat kept 2>&1`;
+    assert.match(await volume.sh(script), /^4\n.*Transport endpoint is not connected/);
+    await volume.mount();
+  });
+
+  test('a brick that missed changes causes no stale read: before it heals, after a remount, or while it heals', () => outdatedBrick(0));
+
+  slowTest('nor does any other brick', async () => {
+    for (const brick of [1, 2]) await outdatedBrick(brick);
+  });
+
+  /** Runs Python in a new folder with `f` open on `log`. Resolves when `first` has run, to a function that runs `then`. */
+  async function pausedWriter(folder: string, first: string, then: string): Promise<() => Promise<string>> {
+    const program = [
+      'import fcntl, os, sys, time',
+      'os.mkdir(sys.argv[1]); os.chdir(sys.argv[1]); f = os.open("log", os.O_RDWR | os.O_CREAT)',
+      first,
+      `open("/run/${folder}.paused", "w")`,
+      `while not os.path.exists("/run/${folder}.resume"): time.sleep(0.1)`,
+      then,
+    ].join('\n');
+    const output = python('-c', program, `${volume.shares[0]}/${folder}`);
+    await Promise.race([output, volume.sh(`until [ -e /run/${folder}.paused ]; do sleep 0.1; done`)]);
+    return async () => {
+      await volume.sh(`touch /run/${folder}.resume`);
+      return (await output).trim();
+    };
+  }
+
+  slowTest('a write under a lock that outlived a brick is read back, and is refused once no brick has the lock', async () => {
+    const lock = 'fcntl.lockf(f, fcntl.LOCK_EX)';
+    const orphan = await pausedWriter('orphan', lock, 'try: os.write(f, b"late")\nexcept OSError: print("refused")');
+    for (const brick of [0, 1, 2]) {
+      const resume = await pausedWriter(`locked-${brick}`, lock, 'os.write(f, b"appended"); os.listdir(); print(open("log").read())');
+      await volume.killBrick(brick);
+      await volume.restartBricks();
+      assert.equal(await resume(), 'appended', `brick ${brick}`);
+      await volume.heal();
+    }
+    assert.equal(await orphan(), 'refused');
+  });
+
+  slowTest('a file that is written while its brick returns is always read in full', async () => {
+    const follow = [
+      'text = ""',
+      'while not os.path.exists("/run/followed.stop"):',
+      '    text += "x"; os.write(f, b"x")',
+      '    for _ in range(5): assert open("log").read() == text; time.sleep(0.05)',
+      'print(len(text) > 0)',
+    ].join('\n');
+    const resume = await pausedWriter('followed', '', follow);
+    await volume.killBrick(0);
+    const restart = async (): Promise<void> => {
+      await volume.sh(`until [ -s ${volume.shares[0]}/followed/log ]; do sleep 0.1; done`);
+      await volume.restartBricks();
+      await volume.heal();
+      await volume.sh('touch /run/followed.stop');
+    };
+    assert.equal((await Promise.all([resume(), restart()]))[0], 'True');
+  });
+
+  slowTest('a file that looked missing without a quorum is back with the bricks', async () => {
+    const file = `${volume.shares[0]}/missed`;
+    await volume.killBrick(0);
+    await volume.sh(`echo kept >${file}`);
+    await volume.restartBricks();
+    await volume.sh(volume.killClient);
+    await volume.mount();
+    for (const brick of [1, 2]) await volume.killBrick(brick);
+    await assert.rejects(volume.sh(`cat ${file}`));
+    await volume.restartBricks();
+    assert.equal((await volume.sh(`cat ${file}`)).trim(), 'kept');
+  });
+});

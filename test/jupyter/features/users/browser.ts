@@ -1,0 +1,89 @@
+/** Logins in Chromium. */
+import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
+import { createRequire } from 'node:module';
+import { after, before, test } from 'node:test';
+import type { Browser, Page } from 'playwright-core';
+import { slowTest } from '../../../support/extent.ts';
+import { password } from './client.ts';
+import { startGlewlwyd } from './glewlwyd.ts';
+import { assertCellRuns, newPage, openOfflineBrowser, signOn } from './pages.ts';
+import { startOidcProvider } from './providers.ts';
+import type { World } from './world.ts';
+
+async function assertAccessible(page: Page): Promise<void> {
+  await page.evaluate(readFileSync(createRequire(import.meta.url).resolve('axe-core/axe.min.js'), 'utf8'));
+  assert.deepEqual(await page.evaluate('axe.run().then(({ violations }) => violations.map(({ id }) => id))'), [], page.url());
+}
+
+export function browserTests(world: World): void {
+  let browser: Browser;
+  before(async () => void (browser = await openOfflineBrowser()));
+  after(() => browser.close());
+
+  test('a viewer sets a password, reads results, and is offered nothing that fails', async () => {
+    const outputs = [{ output_type: 'stream', name: 'stdout', text: 'the result\n' }];
+    const cells = [{ cell_type: 'code', id: 'a', metadata: {}, source: 'compute()', execution_count: 1, outputs }];
+    const metadata = { kernelspec: { name: 'python3', display_name: 'Python 3', language: 'python' } };
+    const content = { cells, metadata, nbformat: 4, nbformat_minor: 5 };
+    await (await world.user('writer')).json('PUT', 'api/contents/report.ipynb', { type: 'notebook', content });
+
+    const page = await newPage(browser);
+    const refused: string[] = [];
+    page.on('response', (response) => void (response.status() === 403 && refused.push(`${response.request().method()} ${response.url()}`)));
+    await page.goto(await world.invite('vera', 'viewer'));
+    await assertAccessible(page);
+    await page.getByLabel('Password').fill(password);
+    await page.getByRole('button', { name: 'Set password' }).click();
+    await page.getByRole('link', { name: 'vera (viewer)' }).waitFor();
+    const item = page.locator('.jp-DirListing-item', { hasText: 'report.ipynb' });
+    await item.dblclick();
+    await page.locator('.jp-OutputArea-output').getByText('the result').waitFor();
+    const source = page.locator('.jp-Cell .cm-content');
+    await source.click();
+    await page.keyboard.type('edited');
+    for (const keys of ['Control+Enter', 'Control+s', 'Escape', 'd', 'd']) await page.keyboard.press(keys);
+    assert.equal(await source.innerText(), 'compute()');
+
+    const offered = (): Promise<string[]> =>
+      page.locator('[data-command]:visible').evaluateAll((all) => all.map((each) => each.getAttribute('data-command') ?? ''));
+    assert.deepEqual(await offered(), ['filebrowser:refresh', 'filebrowser:toggle-file-filter']);
+    await item.click({ button: 'right' });
+    assert.doesNotMatch(String(await offered()), /delete|rename|cut|paste|duplicate|new|shutdown|versions/);
+    const [download] = await Promise.all([page.waitForEvent('download'), page.locator('[data-command="filebrowser:download"]').click()]);
+    assert.match(readFileSync(await download.path(), 'utf8'), /the result/);
+    assert.equal(await page.locator('.jp-Dialog').count(), 0);
+    assert.equal(await page.getByTitle('Upload Files').isVisible(), false);
+    assert.deepEqual(refused, []);
+
+    await page.goto(`${world.url}login/account`);
+    await page.getByLabel('Token name').fill('reports');
+    await page.getByRole('button', { name: 'Create token' }).click();
+    const token = await page.locator('code').innerText();
+    assert.equal(await world.nobody().withToken(token).name(), 'vera');
+    await assertAccessible(page);
+    await page.getByRole('link', { name: 'Log out' }).click();
+    await page.getByLabel('Name').fill('Vera');
+    await assertAccessible(page);
+    await page.getByLabel('Password').fill(password);
+    await page.keyboard.press('Enter');
+    await page.getByRole('link', { name: 'vera (viewer)' }).waitFor();
+    await world.regent('users', 'remove', 'vera');
+    await page.getByText('Your session has ended').waitFor();
+    await page.context().close();
+  });
+
+  for (const [name, start] of Object.entries({ 'oidc-provider': startOidcProvider, Glewlwyd: startGlewlwyd }))
+    slowTest(`with ${name}: a user signs on, runs a cell, and goes on after the provider and the leader have died`, async (t) => {
+      const provider = await start([`${world.url}login/callback`]);
+      t.after(() => provider.close());
+      await world.useSso(provider.issuer, { oidcEditors: ['group:staff'] });
+      const page = await newPage(browser);
+      await signOn(page, world.url, provider, `${name}@Example.org`);
+      await assertCellRuns(page);
+      provider.close();
+      await world.failOver();
+      await assertCellRuns(page);
+      await page.context().close();
+    });
+}

@@ -1,0 +1,84 @@
+/** Faults while a cluster is forming. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { peerUrlOf } from '../../../src/domain/etcd/membership.ts';
+import { isFormed, type ClusterContext } from '../../../src/machines/cluster/context.ts';
+import type { EtcdStart } from '../../../src/ports/node-shell.ts';
+import { loseHost } from '../../../src/sim/faults/hosts.ts';
+import { followAdvice } from '../../../src/sim/operator.ts';
+import { SimWorld } from '../../../src/sim/world.ts';
+
+const haveAllStarted = ({ containers, etcd }: SimWorld): boolean =>
+  containers.living.filter(({ taskId }) => etcd.runs(taskId)).length === 3;
+
+test('an initial member that dies right after the first election is replaced like any other', async () => {
+  for (let seed = 1; seed <= 30; seed += 1) {
+    const world = new SimWorld({ seed, size: 3, agents: 3 });
+    world.startDaemon();
+    await world.run(60_000, () => world.store.names.some((holder) => holder !== null));
+    const followers = world.containers.living.filter(({ taskId }) => taskId !== world.leader);
+    world.kill(followers[seed % 2]?.taskId ?? assert.fail('there is no follower'));
+    const isRepaired = await world.run(180_000, () => world.isHealthy());
+    world.killDaemon();
+    assert.ok(isRepaired, `seed ${seed}: ${world.violations[0] ?? world.failedCheck() ?? ''}`);
+  }
+});
+
+test('if an initial member dies before the daemon has seen the first election, the majority is kept with its writes', async () => {
+  const world = new SimWorld({ seed: 1, size: 3, agents: 3 });
+  world.etcdClients.leave();
+  world.startDaemon();
+  assert.ok(await world.run(60_000, () => haveAllStarted(world)));
+  const [victim, ...others] = world.containers.living.map(({ taskId }) => taskId);
+  world.kill(victim ?? '');
+  assert.ok(await world.run(60_000, () => world.leader !== null));
+  world.etcd.step(world.leader ?? '', 'key', () => 'value');
+  assert.ok(await world.run(60_000, () => world.isHealthy()), world.violations[0] ?? world.failedCheck() ?? '');
+  assert.deepEqual(
+    others.filter((taskId) => !world.etcd.runs(taskId)),
+    [],
+  );
+  assert.equal(world.truth()?.keys.get('key'), 'value');
+  world.end();
+});
+
+for (const activeDaemon of [false, true])
+  test(`if all hosts lose power during the bootstrap, ${activeDaemon ? 'the next' : 'the'} daemon asks for a recovery`, async () => {
+    const world = new SimWorld({ seed: 1, size: 3, agents: 3 });
+    world.startDaemon();
+    followAdvice(world);
+    assert.ok(await world.run(60_000, () => haveAllStarted(world)));
+    for (const [k, agent] of [...world.mesos.agents.values()].entries()) {
+      const roles = { activeDaemon: activeDaemon && k === 0, leadingMaster: k === 0, storeLeader: false };
+      const restore = loseHost(world, world.random, agent.agentId, 'power cut', roles);
+      world.deadAgents.add(agent.agentId);
+      agent.isUp = false;
+      world.clock.setTimeout(restore, 5_000);
+    }
+    assert.ok(await world.run(150_000, () => world.isHealthy()), world.violations[0] ?? world.failedCheck() ?? '');
+    assert.equal(world.eventsOf('etcd.all_members_lost').length, 1);
+    world.end();
+  });
+
+test('if most members die after they responded but before the daemon has seen a leader, etcd is recovered from the survivor', async () => {
+  const world = new SimWorld({ seed: 2, size: 3, agents: 3 });
+  // Followers then learn of their leader late.
+  world.etcd.lagMs = 15_000;
+  world.startDaemon();
+  const context = (): ClusterContext => world.daemons.actorOf('daemon-1')?.getSnapshot().context ?? assert.fail('no daemon');
+  assert.ok(await world.run(60_000, () => context().healthy.length === 3));
+  assert.equal(isFormed(context()), false);
+  const [survivor = '', ...others] = world.containers.living.map(({ taskId }) => taskId);
+  for (const taskId of others) world.kill(taskId);
+  world.etcd.lagMs = 0;
+  assert.ok(await world.run(150_000, () => world.isHealthy()), world.violations[0] ?? world.failedCheck() ?? '');
+  assert.ok(world.etcd.runs(survivor));
+  world.end();
+});
+
+test('etcd refuses an initial cluster in which a container has the address of a dead one', () => {
+  const { etcd } = new SimWorld({ seed: 1, size: 3, agents: 3 });
+  const initialCluster = ['a', 'b'].map((name) => `${name}=${peerUrlOf('10.0.0.1')}`).join();
+  const start = { name: 'b', initialCluster, initialClusterState: 'new' } as EtcdStart;
+  assert.throws(() => etcd.start('b', '10.0.0.1', start), /duplicate url/);
+});

@@ -1,0 +1,106 @@
+/** Downtime at the cluster's URL, in virtual time. The budgets are fixed, so that a change that slows failover fails a test. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { faults } from '../../../src/sim/faults.ts';
+import { SimWorld } from '../../../src/sim/world.ts';
+
+const seeds = [1, 2, 3, 4, 5, 6];
+/** Budget for the election after the leader dies. It is short because the daemon sees the broken connection and triggers one. */
+const electedWithinMs = 30;
+/** Maximum delay until Mesos reports a container's death. No Jupyter starts before the old one is known to have stopped. */
+const mesosReportMs = 90;
+/** Budget from that report to the first response: telling the standby Jupyter to serve, and two writes. */
+const allowedMs = 100;
+/** Maximum start time of a simulated Jupyter. */
+const startMs = 1_500;
+/** Budget after the loss of a host. An unreachable Jupyter may still write, so the next one waits for its serving lease to expire. */
+const lostAgentMs = 6_000;
+
+/** A healthy cluster in which every follower's Jupyter has reached the given standby mode. */
+async function ready(seed: number, standby: 'warm' | 'cold' = 'warm'): Promise<SimWorld> {
+  const world = new SimWorld({ seed, size: 3, agents: 3 });
+  world.containers.standby = standby;
+  world.startDaemon();
+  const wanted = [...(standby === 'warm' ? ['warm', 'warm'] : ['down', 'down']), 'up'].toSorted().join();
+  const isReady = (): boolean => {
+    const found = world.containers.living.map(({ jupyter }) => jupyter);
+    return world.isHealthy() && found.toSorted().join() === wanted;
+  };
+  assert.ok(await world.run(60_000, isReady), `seed ${seed}: ${world.failedCheck() ?? 'no standby Jupyter is ready'}`);
+  return world;
+}
+
+/** Injects a fault. Returns the times from then until the election and until the new leader responds, and the total downtime. */
+async function measureFailover(world: SimWorld, name: string): Promise<{ electedMs: number; answersMs: number; silentMs: number }> {
+  const { leader: before, clock, gateways, user } = world;
+  const [gateway] = gateways;
+  const fault = faults.find((each) => each.name === name);
+  assert.ok(gateway !== undefined && fault !== undefined);
+  const beganMs = clock.now();
+  assert.notEqual(fault.strike(world, world.random), null);
+  let electedMs = 0;
+  let silentMs = 0;
+  let checkedMs = beganMs;
+  const answers = (): boolean => {
+    const answering = user.answering(gateway);
+    if (answering === null) silentMs += clock.now() - checkedMs;
+    checkedMs = clock.now();
+    if (electedMs === 0 && world.leader !== null && world.leader !== before) electedMs = clock.now() - beganMs;
+    return electedMs > 0 && answering === world.leader;
+  };
+  assert.ok(await world.run(30_000, answers), `${world.violations[0] ?? world.failedCheck() ?? ''}`);
+  return { electedMs, answersMs: clock.now() - beganMs, silentMs };
+}
+
+for (const [standby, extraMs] of [
+  ['warm', 0],
+  ['cold', startMs],
+] as const) {
+  test(`when the leader dies, Jupyter responds within ${mesosReportMs + allowedMs + extraMs} ms; standby ${standby}`, async () => {
+    for (const seed of seeds) {
+      const world = await ready(seed, standby);
+      const { electedMs, answersMs } = await measureFailover(world, 'kill-leader');
+      assert.ok(electedMs <= electedWithinMs, `seed ${seed}: elected after ${electedMs} ms`);
+      assert.ok(answersMs <= mesosReportMs + allowedMs + extraMs, `seed ${seed}: ${answersMs} ms`);
+      world.end();
+    }
+  });
+}
+
+test(`a leadership transfer causes at most ${allowedMs} ms of downtime`, async () => {
+  for (const seed of seeds) {
+    const world = await ready(seed);
+    const { silentMs } = await measureFailover(world, 'move-leader');
+    assert.ok(silentMs <= allowedMs, `seed ${seed}: ${silentMs} ms`);
+    world.end();
+  }
+});
+
+test(`when the leader's host is lost, Jupyter responds within ${lostAgentMs / 1_000} s, even without a Mesos master`, async () => {
+  for (const seed of seeds) {
+    const world = await ready(seed);
+    const { containers, gateways, leader, mesos, network, user } = world;
+    mesos.failOver(60_000);
+    network.cut(containers.living.find(({ taskId }) => taskId === leader)?.agentId ?? assert.fail());
+    world.reconsider();
+    const isBack = (): boolean => gateways.every((gateway) => gateway.open?.container !== leader && user.answering(gateway) !== null);
+    assert.ok(await world.run(lostAgentMs, isBack), `seed ${seed}: ${world.violations[0] ?? world.failedCheck() ?? ''}`);
+    world.end();
+  }
+});
+
+test('the death of a follower causes no downtime', async () => {
+  for (const seed of seeds) {
+    const world = await ready(seed);
+    const { gateways, leader, user } = world;
+    assert.notEqual(faults.find(({ name }) => name === 'kill-follower')?.strike(world, world.random) ?? null, null);
+    let hadDowntime = false;
+    const isRepaired = (): boolean => {
+      hadDowntime ||= gateways.some((gateway) => user.answering(gateway) !== leader);
+      return world.isHealthy();
+    };
+    assert.ok(await world.run(60_000, isRepaired), `seed ${seed}: ${world.violations[0] ?? world.failedCheck() ?? ''}`);
+    assert.equal(hadDowntime, false, `seed ${seed}`);
+    world.end();
+  }
+});

@@ -1,0 +1,49 @@
+/** The model of the evacuation statechart. */
+import assert from 'node:assert/strict';
+import type { Kernel } from '../../../src/domain/jupyter/kernels.ts';
+import { evacuationMachine } from '../../../src/machines/evacuation.machine.ts';
+import { limits } from '../../../src/machines/limits.ts';
+import { describeStatechart, fieldsOf } from './statechart.ts';
+
+const idle: Kernel = { id: 'k', notebook: 'work.ipynb', busy: false };
+
+describeStatechart(evacuationMachine, {
+  inputs: [60_000, 0].map((timeoutMs) => ({ taskId: 'a', address: '10.0.0.1', timeoutMs })),
+  events: () => [],
+  answers: {
+    listKernels: () => [[], [idle], [{ ...idle, busy: true }]],
+    saveKernels: () => [
+      { saved: ['k'], failed: [] },
+      { saved: [], failed: [{ id: 'k', reason: 'the share is full' }] },
+    ],
+  },
+  rests: [],
+  ends: ['done'],
+  laws: {
+    'variables are saved only after the timeout, or after several polls in a row without a busy kernel': () => {
+      let quietPolls = 0;
+      return ({ move, answered, stopped, started, taken, to }) => {
+        const isBusy = answered?.slot === 'listKernels' && move?.kind === 'answer' && (move.output as Kernel[]).some(({ busy }) => busy);
+        const polls = answered === null ? stopped.filter(({ slot }) => slot === 'listKernels').length : 1;
+        quietPolls = isBusy ? 0 : quietPolls + polls;
+        if (!started.some(({ slot }) => slot === 'saveKernels')) return;
+        const isBusyKnown = (to.context as { kernels: Kernel[] }).kernels.some(({ busy }) => busy);
+        assert.ok((quietPolls >= limits.kernelQuietPolls && !isBusyKnown) || taken.includes('evacuation.waiting after kernelWait'));
+      };
+    },
+    'a kernel that was last seen busy is named before it is interrupted': () => {
+      let isBusy = false;
+      return (step) => {
+        const { move, answered, started } = step;
+        if (answered?.slot === 'listKernels' && move?.kind === 'answer') isBusy = (move.output as Kernel[]).some(({ busy }) => busy);
+        const interrupts = isBusy && started.some(({ slot }) => slot === 'saveKernels');
+        assert.deepEqual(fieldsOf(step, 'kernel.interrupted'), interrupts ? [{ taskId: 'a', kernels: ['work.ipynb'] }] : []);
+      };
+    },
+    'it ends without saving only if there is no kernel':
+      () =>
+      ({ from, to, move }) => {
+        if (to.matches('done') && !from.matches('saving')) assert.deepEqual(move?.kind === 'answer' && move.output, []);
+      },
+  },
+});

@@ -1,0 +1,202 @@
+/** The model of etcd's membership. */
+import assert from 'node:assert/strict';
+import { eventKey } from '../../../src/domain/events/catalog.ts';
+import { nextMembershipStep, peerUrlOf, type ListedMember, type MembershipStep, type WantedMember } from '../../../src/domain/etcd/membership.ts';
+import { limits } from '../../../src/machines/limits.ts';
+import { membershipMachine } from '../../../src/machines/membership.machine.ts';
+import { describeStatechart, eventsOf } from './statechart.ts';
+
+const addresses: Readonly<Record<string, string>> = { a: '10.0.0.1', b: '10.0.0.2', c: '10.0.0.3', d: '10.0.0.4' };
+const member = (name: string, more: Partial<ListedMember> = {}): ListedMember => ({
+  id: `id-${name}`,
+  name,
+  peerUrls: [peerUrlOf(addresses[name] ?? '')],
+  isLearner: false,
+  ...more,
+});
+const container = (taskId: string, more: Partial<WantedMember> = {}): WantedMember => ({
+  taskId,
+  address: addresses[taskId] ?? '',
+  started: true,
+  healthy: true,
+  ...more,
+});
+
+const fresh = { started: false, healthy: false };
+const wantedSets: readonly (readonly WantedMember[])[] = [
+  [],
+  [container('a'), container('b')],
+  [container('a', { healthy: false }), container('b', { healthy: false })],
+  [container('a', fresh), container('b', fresh), container('c', fresh)],
+  [container('a', { healthy: false }), container('b', fresh), container('c', fresh)],
+  [container('a'), container('b'), container('c')],
+  [container('a'), container('b'), container('c', { healthy: false })],
+  [container('a'), container('b'), container('d', fresh)],
+  [container('a'), container('b'), container('d')],
+];
+const lists: readonly (readonly ListedMember[])[] = [
+  [member('a'), member('b'), member('c')],
+  [member('a'), member('b')],
+  [member('a'), member('b'), member('d', { name: '', isLearner: true })],
+  [member('a'), member('b'), member('d', { isLearner: true })],
+  [member('a'), member('b'), member('d')],
+];
+
+interface Context {
+  formed: boolean;
+  wanted: readonly WantedMember[];
+  initialMembers: readonly WantedMember[];
+  listed: readonly ListedMember[];
+  step: MembershipStep;
+}
+
+const changes = ['addLearner', 'promoteMember', 'removeMember'];
+
+describeStatechart(membershipMachine, {
+  inputs: [
+    { size: 3, formed: false },
+    { size: 3, formed: true },
+  ],
+  events: () => [
+    ...wantedSets.flatMap((wanted) =>
+      [false, true].map((formed) => ({
+        type: 'members.wanted',
+        wanted,
+        spared: [],
+        endpoints: wanted.map(({ taskId, address }) => ({ taskId, address })),
+        formed,
+      })),
+    ),
+    { type: 'members.dead' },
+  ],
+  answers: { listMembers: () => lists, addLearner: () => [undefined], promoteMember: () => [undefined], removeMember: () => [undefined] },
+  shape: ({ formed, wanted, initialMembers, listed, step }: Context) => [
+    formed,
+    wanted,
+    listed.length > 0 ? [] : initialMembers.map(({ taskId }) => taskId),
+    listed,
+    step.kind,
+  ],
+  silent: Object.fromEntries(
+    ['adding', 'promoting', 'removing'].map((state) => [
+      `membership.${state} after membershipCallMs`,
+      'the members are listed again: an etcd that does not list them either is told',
+    ]),
+  ),
+  alike: { size: 'it is given at the start and stays' },
+  rests: ['forming.waitingForAll', 'forming.bootstrapping', 'incomplete'],
+  laws: {
+    'makes one change at a time, each from a fresh member list': () => {
+      let isListed = false;
+      return ({ started, answered }, run) => {
+        const running = run.running.filter(({ slot }) => changes.includes(slot));
+        assert.ok(running.length <= 1);
+        if (answered?.slot === 'listMembers') isListed = answered.state === 'done';
+        for (const { slot } of started) {
+          if (!changes.includes(slot)) continue;
+          assert.ok(isListed, `${slot} from a stale member list`);
+          isListed = false;
+        }
+      };
+    },
+    'makes exactly the change that is planned for the listed and the wanted members': () => {
+      let wanted: readonly WantedMember[] = [];
+      return ({ move, started, told }) => {
+        if (move?.kind === 'event') wanted = (move.event['wanted'] as readonly WantedMember[] | undefined) ?? [];
+        if (move?.kind !== 'answer' || !Array.isArray(move.output)) return;
+        const step = nextMembershipStep(move.output as readonly ListedMember[], wanted);
+        const [change] = started;
+        const input = change?.input as { memberId?: string; peerUrl?: string } | undefined;
+        const start = told.find(({ type }) => type === 'member.start');
+        const replace = told.find(({ type }) => type === 'member.replace');
+        const seen =
+          change?.slot === 'removeMember'
+            ? { kind: 'remove', memberId: input?.memberId }
+            : change?.slot === 'promoteMember'
+              ? { kind: 'promote', memberId: input?.memberId }
+              : change?.slot === 'addLearner'
+                ? { kind: 'add', peerUrl: input?.peerUrl }
+                : start !== undefined
+                  ? { kind: 'start', taskId: start['taskId'], initialCluster: start['initialCluster'] }
+                  : replace !== undefined
+                    ? { kind: 'replace', taskId: replace['taskId'] }
+                    : { kind: step.kind === 'none' ? 'none' : 'wait' };
+        assert.deepEqual({ ...step, ...seen }, step);
+        assert.deepEqual(told.find(({ type }) => type === 'members.listed')?.['listed'], move.output);
+      };
+    },
+    'bootstraps once, with all containers, and again only after all members have died': () => {
+      let isFormed: boolean | null = null;
+      return ({ from, told, move, to }) => {
+        isFormed ??= (from.context as Context).formed;
+        // The cluster has had a leader, even if too few members are known to be healthy yet.
+        if (move?.kind === 'event' && move.event['formed'] === true) isFormed = true;
+        if (move?.kind === 'event' && move.event.type === 'members.dead') {
+          isFormed = false;
+          assert.ok(to.matches({ forming: 'waitingForAll' }), 'it keeps the dead members');
+          assert.deepEqual((to.context as Context).listed, []);
+        }
+        const bootstrap = told.find(({ type }) => type === 'membership.bootstrap');
+        if (bootstrap !== undefined) {
+          assert.ok(!isFormed, 'formed twice');
+          assert.equal((bootstrap['taskIds'] as readonly string[]).length, 3);
+          assert.equal(String(bootstrap['initialCluster']).split(',').length, 3);
+        }
+        if (from.matches('forming') && !to.matches('forming')) {
+          const { wanted } = to.context as Context;
+          assert.ok((move?.kind === 'event' && move.event['formed'] === true) || wanted.filter(({ healthy }) => healthy).length >= 2);
+          isFormed = true;
+        }
+      };
+    },
+    'losing most initial members before the first election restarts the bootstrap after a delay': () => {
+      let initialMembers: readonly unknown[] | null = null;
+      let failedAtMs: number | null = null;
+      return ({ told, atMs, from, to, move }) => {
+        if (
+          initialMembers !== null &&
+          move?.kind === 'event' &&
+          move.event.type === 'members.wanted' &&
+          from.matches({ forming: 'bootstrapping' })
+        ) {
+          const wanted = move.event['wanted'] as readonly WantedMember[];
+          const lives =
+            move.event['formed'] === true || wanted.filter(({ taskId }) => initialMembers?.includes(taskId) === true).length >= 2;
+          const failed = told.find(({ type }) => type === 'membership.formationFailed');
+          assert.deepEqual(failed?.['taskIds'], lives ? undefined : initialMembers);
+          if (failed !== undefined) {
+            failedAtMs = atMs;
+            assert.ok(to.matches({ forming: 'failed' }));
+          }
+        }
+        const bootstrap = told.find(({ type }) => type === 'membership.bootstrap');
+        if (bootstrap === undefined) return;
+        if (failedAtMs !== null) assert.ok(atMs - failedAtMs >= limits.formAgainMs);
+        initialMembers = bootstrap['taskIds'] as readonly unknown[];
+      };
+    },
+    'reports a complete membership only if all wanted members vote, and audits it periodically':
+      () =>
+      ({ told, to }, run) => {
+        const whole = told.find(({ type }) => type === 'membership.whole');
+        if (whole !== undefined) {
+          assert.equal(whole['voters'], 3);
+          const { listed, wanted } = to.context as Context;
+          assert.deepEqual(nextMembershipStep(listed, wanted), { kind: 'none' });
+        }
+        assert.equal(to.matches('whole') && !run.pending.includes('xstate.after.membersAuditMs.membership.whole'), false);
+      },
+    'a step is reported once, and not on its retries': () => {
+      let said: string[] = [];
+      return (step) => {
+        if (step.to.matches('whole') && !step.from.matches('whole')) said = [];
+        if (step.move?.kind === 'event' && step.move.event.type === 'members.dead') said = [];
+        for (const event of eventsOf(step)) {
+          if (event.code === 'etcd.bootstrapping') continue;
+          assert.ok(!said.slice(-4).includes(eventKey(event)), `${eventKey(event)} is reported again`);
+          said.push(eventKey(event));
+        }
+      };
+    },
+  },
+});

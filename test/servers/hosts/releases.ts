@@ -1,0 +1,65 @@
+/**
+ * Checkouts of earlier releases with their modules and node images. Start their clusters only on a test host: 0.1.0 deletes the machine's
+ * docker0 and probes its listeners.
+ */
+import { existsSync, linkSync, mkdirSync, readdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { cacheDirectory, nodeImage, type NodeImage } from '../../../src/provision/image/image.ts';
+import { command } from '../../../src/util/process.ts';
+import { programEnvironment } from '../../../src/util/program-environment.ts';
+import { isFullRun } from '../../support/extent.ts';
+import { thisCheckout } from './test-host.ts';
+
+/** Early 0.1.0, late 0.1.0, 0.3.0 and 0.4.0. */
+export type ReleaseCommit = '8e28db5' | 'ebfde5d' | '27ab5502' | '48c385b3';
+
+/** The releases that this run upgrades. The default run takes late 0.1.0 and the newest. */
+export const releaseCommits: readonly ReleaseCommit[] = isFullRun
+  ? ['8e28db5', 'ebfde5d', '27ab5502', '48c385b3']
+  : ['ebfde5d', '48c385b3'];
+
+let history: Promise<unknown> | undefined;
+
+/** Returns the path of the checkout, which stays in the cache. Needs this checkout's node image. */
+export async function prepareRelease(commit: ReleaseCommit): Promise<string> {
+  const checkout = join(cacheDirectory(), 'releases', commit);
+  const cache = join(checkout, '.cache');
+  const stamp = join(cache, 'image/stamp');
+  if (existsSync(stamp)) return checkout;
+
+  rmSync(checkout, { recursive: true, force: true });
+  mkdirSync(join(cache, 'image'), { recursive: true });
+  const archive = join(cache, 'source.tar');
+  if (existsSync(join(thisCheckout, '.git/shallow')))
+    await (history ??= command('git', ['-C', thisCheckout, 'fetch', '--unshallow'], { timeoutMs: 300_000 }));
+  await command('git', ['-C', thisCheckout, '-c', 'tar.umask=022', 'archive', '--output', archive, commit]);
+  await command('tar', ['--extract', '--file', archive, '--directory', checkout]);
+  const isBefore030 = existsSync(join(checkout, 'src/rig/image/base.sh'));
+  const builder = join(checkout, isBefore030 ? 'src/rig/image' : 'src/provision/image');
+  await shareCache(builder, cache);
+  const options = { timeoutMs: 900_000, env: { ...programEnvironment(), REGENT_CACHE: cache } };
+  if (!isBefore030) {
+    await command(join(checkout, 'regent'), ['image'], options);
+    return checkout;
+  }
+  // These launchers have no `image` command. For `--version` they install only the modules.
+  await command(join(checkout, 'regent'), ['--version'], options);
+  await command(join(checkout, 'node_modules/.bin/node'), [join(builder, 'build.ts')], options);
+  // The launcher compares this list to decide that the image is current.
+  writeFileSync(stamp, await command('env', ['--chdir', builder, 'LC_ALL=C', 'sh', '-c', 'find . -type f -exec sha256sum {} + | sort']));
+  return checkout;
+}
+
+/**
+ * Gives a release this checkout's downloads and lower image layers, so that it builds only the layer with its own files. The base layer has
+ * the packages of every release, including Debian 13's etcd for those without an etcd layer.
+ */
+async function shareCache(builder: string, cache: string): Promise<void> {
+  const own = cacheDirectory();
+  for (const entry of readdirSync(own)) if (/^(npm|python|node-wheel)$/.test(entry)) symlinkSync(join(own, entry), join(cache, entry));
+  const release = (await import(join(builder, 'image.ts'))) as { nodeImage(cache: string): Partial<NodeImage> };
+  for (const layer of ['basePath', 'etcdPath'] as const) {
+    const target = release.nodeImage(cache)[layer];
+    if (target !== undefined) linkSync(nodeImage()[layer], target);
+  }
+}

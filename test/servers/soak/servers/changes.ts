@@ -1,0 +1,148 @@
+/** Scenarios in which the operator changes the deployment. */
+import assert from 'node:assert/strict';
+import { appendFileSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { hostPaths, unitName } from '../../../../src/targets/servers/paths.ts';
+import { cacheDirectory } from '../../../../src/provision/image/image.ts';
+import { command } from '../../../../src/util/process.ts';
+import { operatorSoak } from '../../hosts/operator-soak.ts';
+import type { DeployedCluster } from '../../hosts/site/deployed-cluster.ts';
+import { isAlive } from '../../hosts/site/namespace.ts';
+import type { Server } from '../../hosts/site/site.ts';
+import { linkOrCopy, thisCheckout } from '../../hosts/test-host.ts';
+import { until } from '../../../support/deadline.ts';
+import type { Scenario } from './scenario.ts';
+
+const addresses = (servers: readonly Server[]): readonly string[] => servers.map(({ address }) => address);
+
+const withoutFailures: Pick<Scenario, 'check'> = { check: ({ failures }) => assert.deepEqual(failures, []) };
+
+/** Kills `deploy` and its SSH clients as soon as the unit runs on the server. */
+export async function interruptDeploy(cluster: DeployedCluster, { host }: Server, unit: string): Promise<void> {
+  const deploy = cluster.site.workstation.spawn(cluster.argv('deploy', '--yes', '--quiet'));
+  deploy.stdout.resume();
+  const hasStarted = (): boolean => readdirSync(host.path('/run/systemd/units')).includes(`invocation:${unitName(cluster.name, unit)}`);
+  try {
+    await until(`${unit} starts`, () => hasStarted() || !isAlive(deploy), 600_000, 100);
+    assert.ok(isAlive(deploy), `deploy exited before ${unit} started`);
+  } finally {
+    if (deploy.pid !== undefined && isAlive(deploy)) process.kill(-deploy.pid, 'SIGKILL');
+  }
+}
+
+export const operatorCommands: Scenario = {
+  async run({ cluster, client, log }) {
+    for (const [name, check] of Object.entries(operatorSoak)) {
+      log(name);
+      await check(cluster);
+      client.useTokenOf(cluster.url);
+      await cluster.redundant();
+    }
+  },
+};
+
+async function meshAddressOf(cluster: DeployedCluster, { host }: Server): Promise<string> {
+  return (await host.sh(`awk '/bind-address/ { print $3 }' ${hostPaths(cluster.name).config}/glusterd.vol`)).trim();
+}
+
+export const replaceHost: Scenario = {
+  async run({ site, cluster, client, user, log }) {
+    await client.save('before-replacement.txt', 'healed');
+    // One storage client has gone through all of its volfile servers. The other knows only host2, as a worker's can after outages.
+    const [wandering, stranded] = [site.server(3), site.server(1)];
+    for (const number of [3, 1, 2]) {
+      await cluster.systemctl(site.server(number), 'restart', 'glusterd');
+      await cluster.redundant();
+    }
+    const servers = join(hostPaths(cluster.name).config, 'share.env');
+    await stranded.host.sh(`mv ${servers} /run/servers; echo SERVERS=${await meshAddressOf(cluster, site.server(2))} >${servers}`);
+    await cluster.systemctl(stranded, 'restart', 'share');
+    await stranded.host.sh(`mv /run/servers ${servers}`);
+    await cluster.redundant();
+    const file = join(hostPaths(cluster.name).storage, 'share/training.log');
+    await stranded.host.sh(`systemd-run --unit=writer sh -c 'while sleep 0.2; do date >>${file}; done'`);
+    const invocation = (): Promise<string> =>
+      wandering.host.sh(`systemctl show --value --property=InvocationID ${unitName(cluster.name, 'share')}`);
+    const before = await invocation();
+    const { host } = await site.add(2);
+    await cluster.deploy();
+    await stranded.host.sh('systemctl stop writer');
+    assert.equal(await invocation(), before, 'the share of host3 was remounted');
+    log(`host2 was replaced, and runs Debian ${(await host.sh('cat /etc/debian_version')).trim()}`);
+    assert.equal(await host.sh(`find ${hostPaths(cluster.name).data} -xdev -name before-replacement.txt -exec cat {} +`), 'healed');
+    await cluster.redundant();
+    // Every quorum now needs the new host.
+    await site.cut(site.server(1));
+    await user.saved();
+    await cluster.healthy();
+    await site.server(1).host.boot();
+  },
+};
+
+export const addAndRemoveHost: Scenario = {
+  ...withoutFailures,
+  async run({ site, cluster, log }) {
+    const original = site.servers;
+    const added = await site.add(4, { debian: 13 });
+    await cluster.deploy({ hosts: addresses(site.servers), nodes: 4 });
+    await cluster.healthy();
+    await cluster.verify();
+    log('host4 runs a container');
+    await cluster.deploy({ hosts: addresses(original), nodes: 3 });
+    await cluster.healthy(original);
+    assert.equal(await added.host.sh(`systemctl list-units --no-legend --state=active 'regent-*.service'`), '');
+    await site.remove(added);
+  },
+};
+
+/** Swaps a running control host for a new one. Each attempt comes from a new workstation. */
+export const interruptedSwap: Scenario = {
+  async run({ site, cluster, log }) {
+    const old = site.servers[2] ?? assert.fail('the site has no third server');
+    const successor = await site.add(old.number + 2);
+    cluster.configure({ hosts: addresses(site.servers.filter((server) => server !== old)) });
+    for (const unit of ['infra-etcd', 'glusterd']) {
+      await interruptDeploy(cluster, successor, unit);
+      log(`deploy was killed at ${unit}`);
+      site.workstation.wipe();
+      cluster.configure();
+    }
+    await cluster.deploy();
+    await site.remove(old);
+  },
+};
+
+export const upgrade: Scenario = {
+  ...withoutFailures,
+  async run({ site, cluster }) {
+    cluster.launcher = await buildNextVersion(join(site.workstation.software, 'next'));
+    await cluster.run('upgrade');
+    for (const { host } of site.servers)
+      assert.match(await host.sh(`journalctl --unit=${unitName(cluster.name, 'daemon')}`), /this is the next daemon/);
+    for (const k of [0, 1, 2]) assert.equal(await cluster.run('ssh', `${cluster.name}-${k}`, '--', 'cat /etc/next-version'), 'next\n');
+  },
+};
+
+/** Copies this checkout, changes its daemon and its node image, and returns its launcher. */
+async function buildNextVersion(folder: string): Promise<string> {
+  mkdirSync(join(folder, '.cache'), { recursive: true });
+  const sources = readdirSync(thisCheckout).filter((entry) => !['.git', '.cache', 'node_modules', 'test'].includes(entry));
+  await command('cp', ['--archive', ...sources.map((entry) => join(thisCheckout, entry)), folder]);
+  await linkOrCopy(join(thisCheckout, 'node_modules'), join(folder, 'node_modules'));
+  for (const entry of ['image', 'bin', 'python']) await linkOrCopy(join(cacheDirectory(), entry), join(folder, '.cache', entry));
+  await command('sh', ['-c', 'cp "$0"/etcd-*.tar "$1"', cacheDirectory(), join(folder, '.cache')]);
+  appendFileSync(join(folder, 'src/daemon/daemon.ts'), "console.log('this is the next daemon');\n");
+  writeFileSync(join(folder, 'image/rootfs/etc/next-version'), 'next\n');
+  await command('env', ['--unset=REGENT_CACHE', join(folder, 'regent'), 'image'], { timeoutMs: 900_000 });
+  return join(folder, 'regent');
+}
+
+export const redeploy: Scenario = {
+  async run({ cluster }) {
+    const { url, name } = cluster;
+    await cluster.run('ssh', `${name}-0`, '--', 'etcdctl put soak/redeploy kept');
+    await cluster.run('undeploy', '--yes');
+    assert.equal((await cluster.deploy()).url, url);
+    assert.equal(await cluster.run('ssh', `${name}-0`, '--', 'etcdctl get --print-value-only soak/redeploy'), 'kept\n');
+  },
+};

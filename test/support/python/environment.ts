@@ -1,0 +1,64 @@
+/** Virtual environments for the Python tests. Each is installed into the cache on first use, from lock files with hashes. */
+import { hash } from 'node:crypto';
+import { existsSync, globSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { baseLocks, cacheDirectory, imageSources, pythonDirectory } from '../../../src/provision/image/image.ts';
+import { fetchWheels, pythonOf } from '../../../src/provision/image/wheels.ts';
+import { withLock } from '../../../src/util/lock.ts';
+import { command, tryCommand } from '../../../src/util/process.ts';
+
+const slow = { timeoutMs: 900_000 };
+const fixtures = join(cacheDirectory(), 'fixtures');
+
+/** Returns the Python of an environment with the image's packages, the test tools, and image/python as an editable install. */
+export function provideTestEnvironment(): Promise<string> {
+  const locks = [...baseLocks('full'), join(pythonDirectory, 'tests/requirements.txt')];
+  return provideEnvironment('3.13', locks, pythonDirectory);
+}
+
+/** Returns the Python of an environment with pip and the packages of `locks`. @param project a folder to install as editable */
+export function provideEnvironment(version: string, locks: readonly string[], project?: string): Promise<string> {
+  const inputs = [...locks, ...(project === undefined ? [] : [join(project, 'pyproject.toml')])];
+  const digest = hash('sha256', `${project}${inputs.map((file) => readFileSync(file, 'utf8')).join()}`).slice(0, 12);
+  return provideFolder(`venv-${version}-${digest}`, 'bin/python', async (folder) => {
+    await command(await findInterpreter(version), ['-I', '-m', 'venv', '--without-pip', folder], slow);
+    const installer = join(imageSources, 'installer.txt');
+    const [pip = ''] = globSync(join(await fetchWheels(cacheDirectory(), [installer]), 'pip-*.whl'));
+    const install = (...args: string[]): Promise<string> =>
+      command(join(folder, 'bin/python'), ['-I', join(pip, 'pip'), 'install', '--quiet', '--no-deps', '--no-compile', ...args], slow);
+    await install('--require-hashes', '--only-binary=:all:', ...[...new Set([installer, ...locks])].flatMap((lock) => ['-r', lock]));
+    if (project !== undefined) await install('--no-build-isolation', '--editable', project);
+  });
+}
+
+/** Takes the interpreter on the PATH, or else installs one with micromamba if the machine has it, or else with uv. */
+async function findInterpreter(version: string): Promise<string> {
+  const runs = async (program: string): Promise<boolean> => (await tryCommand('env', [program, '--version'])).exitCode === 0;
+  if (await runs(`python${version}`)) return `python${version}`;
+  return provideFolder(`python-${version}`, `bin/python${version}`, async (folder) => {
+    if (await runs('micromamba')) {
+      const options = ['--yes', '--quiet', '--root-prefix', join(fixtures, 'micromamba'), '--prefix', folder];
+      await command('micromamba', ['create', ...options, '--override-channels', '--channel=conda-forge', `python=${version}`], slow);
+      return;
+    }
+    const uv = ['--quiet', '--require-hashes', '--target', join(folder, 'uv'), '-r', join(imageSources, 'requirements-uv.txt')];
+    await command(pythonOf(cacheDirectory()), ['-I', '-m', 'pip', 'install', ...uv], slow);
+    const variables = [`UV_PYTHON_INSTALL_DIR=${folder}`, `UV_PYTHON_BIN_DIR=${join(folder, 'bin')}`];
+    await command('env', [...variables, join(folder, 'uv/bin/uv'), 'python', 'install', version], slow);
+  });
+}
+
+/** Fills a folder once, and returns the path of `program` in it. Environments cannot be renamed, so a stamp marks them as complete. */
+async function provideFolder(name: string, program: string, fill: (folder: string) => Promise<void>): Promise<string> {
+  const folder = join(fixtures, name);
+  const stamp = join(folder, 'complete');
+  const fillOnce = async (): Promise<void> => {
+    if (existsSync(stamp)) return;
+    process.stderr.write(`regent: installing ${folder} …\n`);
+    rmSync(folder, { recursive: true, force: true });
+    await fill(folder);
+    writeFileSync(stamp, '');
+  };
+  await withLock(name, slow.timeoutMs, fillOnce, join(fixtures, 'locks'));
+  return join(folder, program);
+}

@@ -1,0 +1,16 @@
+/** Runs pytest on image/python, with its arguments: `./regent test python`. It needs neither root nor Docker. */
+import { spawnSync } from 'node:child_process';
+import { join } from 'node:path';
+import { pythonDirectory } from '../../../src/provision/image/image.ts';
+import { provideEnvironment, provideTestEnvironment } from './environment.ts';
+
+const args = process.argv.slice(2);
+// pyproject.toml deselects the slow tests, so only another marker expression can select them.
+const maySelectSlowTests = args.some((arg) => arg.startsWith('-m')) && !args.includes('not slow');
+const oldLock = join(pythonDirectory, 'tests/checkpoint/requirements-3.10.txt');
+
+const python = await provideTestEnvironment();
+const oldPython = maySelectSlowTests ? await provideEnvironment('3.10', [oldLock]) : '';
+const env = { REGENT_TEST_OLD_PYTHON: oldPython, ...process.env };
+const { status } = spawnSync(python, ['-m', 'pytest', ...args], { cwd: pythonDirectory, env, stdio: 'inherit' });
+process.exitCode = status ?? 1;

@@ -1,0 +1,64 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { jupyterCommands } from '../../../../src/adapters/ssh/jupyter.ts';
+import { kernelCommands, parseKernels } from '../../../../src/adapters/ssh/kernels.ts';
+import { node, scriptedPool, signal } from './scripted-pool.ts';
+
+test('a list of kernels is made printable, and malformed entries are left out', () => {
+  const kernels = [
+    { id: 'a', notebook: 'x\u001B[2J.ipynb', busy: true, more: 1 },
+    null,
+    7,
+    { id: 8 },
+    { id: 'b', notebook: 1, busy: 'yes' },
+  ];
+  assert.deepEqual(parseKernels(JSON.stringify({ kernels })), [
+    { id: 'a', notebook: 'x?[2J.ipynb', busy: true },
+    { id: 'b', notebook: null, busy: false },
+  ]);
+});
+
+test('anything but a list is refused, and a huge one is truncated', () => {
+  for (const text of ['', 'null', '[]', '{"kernels":"a"}', '{"kernels":{}}', '{"kernels":[']) assert.equal(parseKernels(text), null, text);
+  assert.equal(parseKernels(JSON.stringify({ kernels: Array.from({ length: 5_000 }, () => ({ id: 'a' })) }))?.length, 200);
+});
+
+const roster = { version: [1, 2], placement: 'spread', hosts: [] } as const;
+const json = JSON.stringify({ ...roster, self: node.taskId });
+
+function jupyter(answers: Parameters<typeof scriptedPool>[0]) {
+  const { pool, credentials, calls } = scriptedPool(answers);
+  return { calls, ...jupyterCommands(pool, credentials, () => Promise.resolve(200)) };
+}
+
+test('Jupyter serves without a roster only if its image has no kernel supervisor', async () => {
+  const older = jupyter({ 'ask serve': ['serving'] });
+  await older.startJupyter(node, signal, roster);
+  assert.deepEqual(older.calls, [`ask serve ${json}`, 'kernels supported', 'ask serve']);
+  const exiting = jupyter({ [`ask serve ${json}`]: ['', 'serving'], 'kernels supported': ['yes\n'] });
+  await exiting.startJupyter(node, signal, roster);
+  assert.ok(!exiting.calls.includes('ask serve'));
+});
+
+test('a Jupyter that hangs up is not mistaken for one of an older image', async () => {
+  const send = (reply: string | null, supported: string) =>
+    jupyter({ [`ask roster ${json}`]: [reply], 'kernels supported': [supported] }).sendRoster(node, roster, signal);
+  assert.deepEqual([await send('ok', 'yes'), await send('', '')], ['accepted', 'unsupported']);
+  await assert.rejects(send('', 'yes'), { code: 'REGENT_NODE_FAILED' });
+  await assert.rejects(send(null, ''), { code: 'REGENT_NODE_FAILED', message: 'Jupyter is not running' });
+  await assert.rejects(send('stale roster', ''), { message: 'stale roster' });
+});
+
+test('an older image has no kernels to wait for, but an invalid response is a failure', async () => {
+  const commands = (output: string) => kernelCommands(scriptedPool({ 'kernels list': [output], 'kernels save': [output] }).pool);
+  assert.deepEqual(await commands('').listKernels(node, signal), []);
+  await assert.rejects(commands('{}').listKernels(node, signal), { code: 'REGENT_NODE_FAILED' });
+  await assert.rejects(commands('{}').saveKernels(node, 1_000, signal), { code: 'REGENT_NODE_FAILED' });
+  const outcome = { saved: ['a'], failed: [{ id: 'b', reason: 'no space' }] };
+  assert.deepEqual(await commands(JSON.stringify(outcome)).saveKernels(node, 1_000, signal), outcome);
+});
+
+test('stopping the kernels fails if their supervisor does', async () => {
+  const { pool } = scriptedPool({ 'kernels end': [() => Promise.reject(new Error('still running'))] });
+  await assert.rejects(kernelCommands(pool).endKernels(node, signal), /still running/);
+});

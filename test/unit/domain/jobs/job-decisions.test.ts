@@ -1,0 +1,195 @@
+import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { createJobStore } from '../../../../src/adapters/ssh/jobs.ts';
+import { decide, type Observation, type RunReport } from '../../../../src/domain/jobs/decide.ts';
+import { jobDefaults, jobLimits, type JobDefinition } from '../../../../src/domain/jobs/job.ts';
+import { Ledger, parseJob } from '../../../../src/domain/jobs/ledger.ts';
+import type { JobCommand } from '../../../../src/domain/jobs/requests.ts';
+import { summarize } from '../../../../src/domain/jobs/summary.ts';
+
+const minute = 60_000;
+const hosts = [1, 3, 2].map((gib, k) => ({ taskId: 'abc'.charAt(k), address: `10.0.0.${k}`, freeBytes: gib * 2 ** 30 }));
+const writer = { taskId: 'a', address: '10.0.0.0' };
+const succeeded: RunReport = { status: 'succeeded', reason: null, startedMs: 1, endedMs: 2, hasResult: true };
+const everyMinute = { ...jobDefaults, notebook: 'a/b.ipynb', schedule: '* * * * *', timezone: 'UTC', parameters: {}, owner: null };
+
+/** A ledger with the job `job`, which is first due at minute 1. Every step checks that its result could be read back. */
+class Scene {
+  ledger = new Ledger({ head: 0, renames: [] }, []);
+  before = this.ledger;
+
+  constructor(changes: Partial<JobDefinition> = {}) {
+    this.step(0, { commands: [{ kind: 'add', definition: { ...everyMinute, name: 'job', ...changes } }], id: 'job' });
+  }
+
+  get job() {
+    return this.ledger.jobs[0] ?? assert.fail();
+  }
+
+  /** Each record as `STATUS FIRST[-LAST]`, in minutes. */
+  get records(): string[] {
+    return this.job.runs.map(
+      (run) => `${run.status} ${run.dueMs / minute}${run.lastDueMs > run.dueMs ? `-${run.lastDueMs / minute}` : ''}`,
+    );
+  }
+
+  step(atMinute: number, given: Partial<Observation> & { report?: RunReport; commands?: JobCommand[]; id?: string } = {}) {
+    const { report, commands = [], id = `r${this.ledger.state.head}`, ...seen } = given;
+    const reports = new Map(report && this.ledger.runsThatAre('running').map(({ run }) => [run.key ?? '', report]));
+    const requests = commands.map((command, k) => ({ ...command, id: k === 0 ? id : `${id}-${k}` }));
+    const decision = decide(this.ledger, { nowMs: atMinute * minute, writer, hosts, reports, renames: [], ...seen }, requests);
+    [this.before, this.ledger] = [this.ledger, decision.ledger];
+    assert.deepEqual(this.ledger.jobs.map(parseJob), this.ledger.jobs);
+    return { ...decision, codes: decision.events.map(({ code }) => code), hosts: decision.starts.map(({ node }) => node.taskId) };
+  }
+}
+
+test('a due time starts once, in the container with the most free memory, also if the clock steps back', () => {
+  const scene = new Scene();
+  assert.equal(scene.step(0.5).ledger, scene.before);
+  assert.deepEqual(scene.step(1).hosts, ['b']);
+  for (const atMinute of [1.5, 0.2, 1]) assert.deepEqual(scene.step(atMinute, { report: succeeded }).hosts, []);
+  assert.deepEqual(scene.records, ['succeeded 1']);
+});
+
+test('after an outage the latest time runs if it is within the deadline, and the others are missed', () => {
+  const [within, beyond] = [new Scene(), new Scene({ deadlineMs: 10_000 })];
+  assert.deepEqual(within.step(500.5).codes, ['job.missed']);
+  assert.deepEqual(within.records, ['missed 1-499', 'running 500']);
+  beyond.step(500.5);
+  assert.deepEqual(beyond.records, ['missed 1-500']);
+  assert.partialDeepStrictEqual(summarize(beyond.ledger.jobs), { failing: 1, lastProblem: { job: 'job' } });
+});
+
+test('a run that is still going makes the next ones skip, unless overlap is allowed', () => {
+  const [skipping, allowing] = [new Scene(), new Scene({ overlap: 'allow' })];
+  for (const scene of [skipping, allowing]) for (const atMinute of [1, 2, 3]) scene.step(atMinute, { report: { status: 'running' } });
+  assert.deepEqual(skipping.records, ['running 1', 'skipped 2-3']);
+  assert.deepEqual(allowing.records, ['running 1', 'running 2', 'running 3']);
+});
+
+test('a due time waits while the fate of the previous run is unknown', () => {
+  const scene = new Scene();
+  scene.step(1);
+  assert.deepEqual(scene.step(2).hosts, []);
+  assert.deepEqual(scene.step(2.25, { report: { status: 'lost' } }).codes, ['job.lost']);
+  assert.deepEqual(scene.records, ['lost 1', 'running 2']);
+});
+
+test('only a lost run is retried, as often as the job allows; one that never started is placed again under a new key', () => {
+  const scene = new Scene({ retries: 1 });
+  const keys = [scene.step(1), scene.step(1.25, { report: { status: 'void' } })].map(({ starts }) => starts[0]?.key);
+  assert.equal(new Set(keys).size, 2);
+  assert.deepEqual([scene.records, scene.ledger.appendTo(scene.before).expired], [['running 1'], []]);
+  for (const atMinute of [1.5, 1.75]) scene.step(atMinute, { report: { status: 'lost' } });
+  scene.step(2);
+  assert.deepEqual(scene.step(2.5, { report: { ...succeeded, status: 'failed', reason: 'cell 1: Error' } }).codes, ['job.failed']);
+  assert.deepEqual(scene.records, ['lost 1', 'lost 1', 'failed 2']);
+});
+
+test('runs beyond the limit wait, and are missed if no container has room in time', () => {
+  const scene = new Scene();
+  const commands = ['x', 'y', 'z'].map((name): JobCommand => ({ kind: 'add', definition: { ...everyMinute, name } }));
+  scene.step(0, { commands });
+  assert.deepEqual(scene.step(1, { hosts: [{ ...writer, freeBytes: 1e6 }] }).hosts, []);
+  assert.deepEqual(scene.step(2, { hosts: hosts.slice(0, 1) }).hosts, Array(jobLimits.runsPerContainer).fill('a'));
+  assert.deepEqual([scene.records, scene.ledger.runsThatAre('queued').length], [['missed 1', 'running 2'], 2]);
+});
+
+test('many due jobs are spread over several decisions', () => {
+  const scene = new Scene();
+  scene.step(0, { commands: Array.from({ length: 24 }, (_, k) => ({ kind: 'add', definition: { ...everyMinute, name: `j${k}` } })) });
+  const queued = [1, 2, 3].map(() => scene.step(1, { hosts: [] }).ledger.runsThatAre('queued').length);
+  assert.deepEqual([queued, scene.ledger.nextMs], [[10, 20, 25], 2 * minute]);
+});
+
+test('a restored ledger pauses its jobs, and never makes up an uncertain time', () => {
+  const scene = new Scene({ retries: 3 });
+  scene.step(1);
+  scene.ledger = new Ledger({ ...scene.ledger.state, restoredThroughMs: 9 * minute }, scene.ledger.jobs);
+  assert.deepEqual(scene.step(5).codes, ['job.restored', 'job.unknown', 'job.unknown']);
+  assert.ok(scene.ledger.appendTo(scene.before).clearsRestore);
+  scene.step(11.5, { commands: [{ kind: 'resume', jobId: 'job' }] });
+  scene.step(12);
+  assert.deepEqual(scene.records, ['unknown 1', 'unknown 2-9', 'skipped 10-11', 'running 12']);
+});
+
+test('a rollback to a share without jobs is reported', () => {
+  const scene = new Scene();
+  scene.ledger = new Ledger({ head: 0, renames: [], restoredThroughMs: minute }, []);
+  assert.deepEqual([scene.step(2).codes, scene.step(3).codes], [['job.restored'], []]);
+});
+
+test('the parameters of all jobs together are limited', () => {
+  const scene = new Scene();
+  const definition = { ...everyMinute, parameters: { text: 'x'.repeat(8_000) } };
+  const commands = Array.from({ length: 200 }, (_, k) => ({ kind: 'add', definition: { ...definition, name: `j${k}` } }) as const);
+  assert.match(scene.step(0, { commands }).answers.at(-1)?.error?.message ?? '', /parameters of all jobs/);
+  assert.ok(scene.ledger.size > 100);
+});
+
+test('a repeated request has one effect, and a refused one has none', () => {
+  const scene = new Scene({ schedule: null });
+  const ask = (command: JobCommand, id = 'same') => scene.step(1, { commands: [command], id }).answers[0]?.error?.code;
+  const answers = [
+    ask({ kind: 'run', jobId: 'job' }),
+    ask({ kind: 'run', jobId: 'job' }),
+    ask({ kind: 'run', jobId: 'job' }, 'other'),
+    ask({ kind: 'add', definition: scene.job }, 'job'),
+    ask({ kind: 'add', definition: scene.job }),
+    ask({ kind: 'remove', jobId: 'job' }),
+    ask({ kind: 'cancel', jobId: 'job' }),
+  ];
+  assert.deepEqual(answers, [undefined, undefined, undefined, undefined, 'REGENT_USAGE', 'REGENT_NOT_NOW', undefined]);
+  assert.deepEqual([scene.records, scene.job.runs[0]?.isCancelling], [['running 1', 'cancelled 1'], true]);
+});
+
+test('retention expires the oldest results, and removing a job spares them', () => {
+  const scene = new Scene({ keep: 2 });
+  for (const atMinute of [1, 2, 3, 3.5]) scene.step(atMinute, { report: succeeded });
+  const expired = () => scene.ledger.appendTo(scene.before).expired.map(({ result }) => result);
+  assert.deepEqual([scene.records, expired()], [['succeeded 2', 'succeeded 3'], ['job-results/job/1970-01-01T000100Z-1.ipynb']]);
+  scene.step(3.75, { commands: [{ kind: 'remove', jobId: 'job' }] });
+  assert.deepEqual([scene.ledger.size, expired()], [0, [null, null]]);
+});
+
+test('a job follows the rename of its notebook or folder, once', () => {
+  const scene = new Scene();
+  const renames = [
+    ['a/b', 'no'],
+    ['a/b.ipynb', 'a/c.ipynb'],
+    ['a', 'a/a'],
+  ].map(([from = '', to = ''], k) => ({ id: `${k}`, from, to }));
+  for (const atMinute of [0.25, 0.5]) scene.step(atMinute, { renames });
+  assert.equal(scene.job.notebook, 'a/a/c.ipynb');
+});
+
+const stored = JSON.parse(readFileSync(join(import.meta.dirname, '../../../fixtures/jobs-0.5.0/ledger/1'), 'utf8'));
+const read = (changes: object): Promise<Ledger> => {
+  const secrets = { secret: () => assert.fail(), replaceSecret: () => assert.fail() };
+  const store = createJobStore(async () => ({ ...stored, head: 1, count: stored.jobs.length, ...changes }), secrets);
+  return store.read(writer, AbortSignal.timeout(1_000));
+};
+
+test('the ledger of release 0.5.0 opens whole, and a newer format is refused', async () => {
+  assert.deepEqual((await read({})).jobs, stored.jobs);
+  await assert.rejects(read({ format: 2 }), { code: 'REGENT_UNKNOWN_FORMAT' });
+});
+
+test('a ledger that was edited into something invalid is refused', async () => {
+  const [job] = stored.jobs;
+  const edits = [
+    { name: '../x' },
+    { notebook: 'a/../../x' },
+    { schedule: 'x' },
+    { timezone: 'No/Where' },
+    { nextMs: 1e300 },
+    { runs: [null] },
+    ...[{ result: '../home/.ssh/id' }, { key: '../x' }, { reason: '\u001b[2J' }].map((edit) => ({ runs: [{ ...job.runs[0], ...edit }] })),
+  ];
+  for (const edit of edits)
+    await assert.rejects(read({ jobs: [{ ...job, ...edit }] }), { code: 'REGENT_JOBS_DAMAGED' }, JSON.stringify(edit));
+  await assert.rejects(read({ count: 1e9 }), { code: 'REGENT_JOBS_DAMAGED' });
+});

@@ -1,0 +1,43 @@
+/** Quick checks of `npm test` and `npm run demo`. test/package/first-look.test.ts runs them. */
+import assert from 'node:assert/strict';
+import { spawnSync } from 'node:child_process';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { installationRoot } from '../../../src/util/installation.ts';
+import { linuxOnly, portableFiles, unitFiles } from '../../support/portable/selection.ts';
+
+const read = (file: string): string => readFileSync(join(installationRoot, file), 'utf8');
+const { scripts, optionalDependencies } = JSON.parse(read('package.json')) as {
+  scripts: Record<string, string>;
+  optionalDependencies: { node: string };
+};
+
+test('every Linux-only pattern matches a test file', () => {
+  for (const pattern of Object.values(linuxOnly).flat()) assert.notDeepEqual(unitFiles([pattern]), [], pattern);
+});
+
+test('no test file of npm test starts another program than Node, or calls a Unix-only function', () => {
+  const unixOnly =
+    /(?<![.\w])((spawn|exec|execFile)(Sync)?|command|tryCommand)\(\s*['`]|\b(symlink|chmod|chown)(Sync)?\(|\bskipUnless\(|Sync\(['`]\/proc/;
+  const offenders = portableFiles(['unit', 'model/statecharts', 'model/labs']).filter((file) => unixOnly.test(read(file)));
+  assert.deepEqual(offenders, [], 'Add these files to linuxOnly in test/support/portable/selection.ts.');
+});
+
+// The oldest supported major version is that of the pinned Node, because only that one is tested.
+const major = Number(/@(\d+)\./.exec(optionalDependencies.node)?.[1]);
+
+for (const name of ['demo', 'test'])
+  test(`npm run ${name} refuses an older Node in one line, before it loads TypeScript`, () => {
+    const version = `${major - 1}.9.0`;
+    const script = scripts[name]?.split(' ').slice(1) ?? assert.fail('no such script');
+    const preload = join(import.meta.dirname, '../../fixtures/node-version.cjs');
+    const { status, stderr } = spawnSync(process.execPath, ['--no-strip-types', '--require', preload, ...script], {
+      cwd: installationRoot,
+      env: { ...process.env, FAKE_NODE_VERSION: version },
+      encoding: 'utf8',
+    });
+    assert.equal(stderr, `regent: Node ${major} or later is required, but this is Node ${version}.\n`);
+    assert.equal(status, 3);
+    assert.ok(read('docs/installation.md').includes(`Node ${major} or later`));
+  });

@@ -1,0 +1,40 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { chooseBackup } from '../../../../src/targets/backup/choose-backup.ts';
+import { expiredBackups, type Backup } from '../../../../src/domain/backup/backups.ts';
+
+const backup = (id: string, day: number, cluster = 'lab', clusterId = 'one'): Backup => ({
+  id,
+  cluster,
+  clusterId,
+  atMs: day * 86_400_000,
+  bytes: 1,
+});
+const own = [backup('a1', 1), backup('a3', 9), backup('a2', 5)];
+const otherName = backup('b1', 2, 'other');
+const sameName = backup('c1', 3, 'lab', 'two');
+
+test("retention counts only the cluster's own backups, and keeps the new one even if the clock went back", () => {
+  const expired = (keep: string, latest = backup('new', 10)) =>
+    expiredBackups([...own, otherName, sameName, latest], latest, keep).map(({ id }) => id);
+  assert.deepEqual(expired('2'), ['a2', 'a1']);
+  assert.deepEqual(expired('1w'), ['a1']);
+  assert.deepEqual(expired('1d'), ['a1']);
+  assert.deepEqual(expired('2w', backup('new', 100)), []);
+  assert.deepEqual(expired('all'), []);
+  assert.deepEqual(expired('1', backup('new', 0)), ['a3', 'a2', 'a1']);
+});
+
+test('a restore takes the latest backup, unless that could belong to another cluster', () => {
+  assert.equal(chooseBackup(own, undefined, undefined).id, 'a3');
+  assert.equal(chooseBackup([...own, otherName], 'other', undefined).id, 'b1');
+  assert.equal(chooseBackup([...own, sameName], 'lab', 'latest').id, 'a3');
+  assert.equal(chooseBackup([...own, sameName], undefined, 'c').id, 'c1');
+  assert.throws(() => chooseBackup([...own, otherName], undefined, 'latest'), {
+    code: 'REGENT_USAGE',
+    next: /a3 of lab \(1970-01-10T00:00:00Z, 0.0 MiB\)\n.*b1 of other/,
+  });
+  assert.throws(() => chooseBackup([...own, sameName], 'lab', undefined), { code: 'REGENT_USAGE' });
+  assert.throws(() => chooseBackup(own, undefined, 'a'), { code: 'REGENT_USAGE' });
+  for (const id of ['', 'f']) assert.throws(() => chooseBackup(own, undefined, id), { code: 'REGENT_NO_BACKUP' });
+});
