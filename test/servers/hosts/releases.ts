@@ -10,13 +10,16 @@ import { programEnvironment } from '../../../src/util/program-environment.ts';
 import { isFullRun } from '../../support/extent.ts';
 import { thisCheckout } from './test-host.ts';
 
-/** Early 0.1.0, late 0.1.0, 0.3.0 and 0.4.0. */
-export type ReleaseCommit = '8e28db5' | 'ebfde5d' | '27ab5502' | '48c385b3';
+/** Early 0.1.0, late 0.1.0, 0.3.0, 0.4.0 and 0.5.0. */
+export type ReleaseCommit = '8e28db5' | 'ebfde5d' | '27ab5502' | '48c385b3' | '1656fd76';
+
+/** The newest release, from which the upgrade tests start. */
+export const lastRelease = { commit: '1656fd76', version: '0.5.0' } as const;
 
 /** The releases that this run upgrades. The default run takes late 0.1.0 and the newest. */
 export const releaseCommits: readonly ReleaseCommit[] = isFullRun
-  ? ['8e28db5', 'ebfde5d', '27ab5502', '48c385b3']
-  : ['ebfde5d', '48c385b3'];
+  ? ['8e28db5', 'ebfde5d', '27ab5502', '48c385b3', lastRelease.commit]
+  : ['ebfde5d', lastRelease.commit];
 
 let history: Promise<unknown> | undefined;
 

@@ -14,13 +14,14 @@ import { until } from '../../support/deadline.ts';
 import { installSmallWheel } from '../../support/small-wheel.ts';
 import { HostedCluster, tasksOf } from './hosted-cluster.ts';
 import { assertWorkKept, leaveWork } from './notebook-work.ts';
-import { prepareRelease, releaseCommits } from './releases.ts';
+import { lastRelease, prepareRelease, releaseCommits } from './releases.ts';
 import { assertNoRequestFails, assertRuns } from './rolling-upgrade.ts';
 import { TestHost, thisCheckout } from './test-host.ts';
 
 const releases = [
   { commit: '27ab5502', version: '0.3.0' },
   { commit: '48c385b3', version: '0.4.0' },
+  lastRelease,
 ] as const;
 
 for (const release of releases.filter(({ commit }) => releaseCommits.includes(commit)))
