@@ -112,7 +112,8 @@ export function requireKnownState(name: string): void {
     if (cluster !== null) requireKnownFormat('stateFolder', formatOf(cluster), `the state folder ${clusterPaths(name).state}`);
 }
 
-function parseDescriptionFile(file: string): LocalCluster | null {
+/** Reads a rig.json of any release. Returns `null` if the file is missing or is not JSON. */
+export function parseDescriptionFile(file: string): LocalCluster | null {
   const cluster = tryReadJson<Omit<LocalCluster, 'masters' | 'zookeeper'>>(file);
   // An earlier release had a single master, and stored neither `masters` nor `zookeeper`.
   return cluster && { masters: cluster.mesos === 'embedded' ? [cluster.mesosMaster] : [], zookeeper: [], ...cluster };

@@ -18,11 +18,7 @@ import { lastRelease, prepareRelease, releaseCommits } from './releases.ts';
 import { assertNoRequestFails, assertRuns } from './rolling-upgrade.ts';
 import { TestHost, thisCheckout } from './test-host.ts';
 
-const releases = [
-  { commit: '27ab5502', version: '0.3.0' },
-  { commit: '48c385b3', version: '0.4.0' },
-  lastRelease,
-] as const;
+const releases = [{ commit: '27ab5502', version: '0.3.0' }, { commit: '48c385b3', version: '0.4.0' }, lastRelease] as const;
 
 for (const release of releases.filter(({ commit }) => releaseCommits.includes(commit)))
   describe(`a cluster of ${release.version}`, () => upgradeTests(release));

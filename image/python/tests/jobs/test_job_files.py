@@ -1,7 +1,9 @@
 """The ledger and the claims, on which the at-most-once guarantee rests, and the injection of parameters."""
 
+import json
 import shutil
 import subprocess
+import tarfile
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
@@ -83,6 +85,19 @@ def test_the_files_of_release_0_5_0_open(monkeypatch):
     [job] = files.read_ledger()["jobs"]
     assert files.settle(job["runs"][0]["key"])["status"] == "succeeded"
     assert [(rename["from"], rename["to"]) for rename in files.read_renames()] == [("reports", "sales")]
+
+
+def test_the_commits_outcomes_and_logs_of_a_0_5_0_cluster_give_what_that_release_showed(tmp_path, monkeypatch):
+    fixture = Path(__file__).parents[4] / "test/fixtures/cluster-0.5.0"
+    with tarfile.open(fixture / "jobs.tar.gz") as archive:
+        archive.extractall(tmp_path / "released", filter="data")
+    monkeypatch.setattr(files, "FOLDER", tmp_path / "released/jobs")
+    jobs = files.read_ledger()["jobs"]
+    assert jobs == json.loads((fixture / "jobs.json").read_text())
+    keys = [run["key"] for job in jobs for run in job["runs"]]
+    assert [files.settle(key)["status"] for key in keys] == ["succeeded", "failed"]
+    last_lines = [files.read_log(key, 0)["text"].splitlines()[-1] for key in keys]
+    assert last_lines == ["Orders per day in north: 120", "ZeroDivisionError: division by zero"]
 
 
 def injected(source, **parameters):

@@ -1,0 +1,40 @@
+"""Histories that earlier releases wrote. See releases/README.md."""
+
+import json
+import os
+import tarfile
+import time
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+from support.released_history import restore_all
+from support.versions import Manager, set_limit
+
+FOLDER = Path(__file__).with_name("releases")
+
+
+@pytest.fixture(autouse=True)
+def umask() -> Iterator[None]:
+    """Sets the umask that the releases ran with. It decides the mode of a restored folder that `rm` had removed."""
+    previous = os.umask(0o022)
+    yield
+    os.umask(previous)
+
+
+@pytest.mark.parametrize("release", ["0.5.0"])
+@pytest.mark.parametrize("runs_upkeep", [False, True])
+async def test_every_version_and_deletion_is_restored_as_by_the_release_that_wrote_it(
+    notebooks: Path, monkeypatch: pytest.MonkeyPatch, release: str, runs_upkeep: bool
+) -> None:
+    expected = json.loads((FOLDER / f"{release}.json").read_text())
+    # Versions expire, so the clock continues from the time at which they were written.
+    started = time.monotonic()
+    monkeypatch.setattr(time, "time", lambda: expected["time"] + time.monotonic() - started)
+    with tarfile.open(FOLDER / f"{release}.tar.gz") as archive:
+        archive.extractall(notebooks.parent, filter="tar")
+    set_limit(1024)
+    manager = Manager()
+    if runs_upkeep:
+        manager.maintain()
+    assert await restore_all(manager, expected["paths"]) == expected["versions"]
