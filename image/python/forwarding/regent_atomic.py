@@ -1,1 +1,1 @@
-from regent_jupyter.contents.atomic import start_sweeping
+from regent_jupyter.contents.staging import start_sweeping

@@ -44,7 +44,8 @@ async def answer(manager, question, path):
     except HTTPError as error:
         return error.status_code
     except OSError as error:
-        return error.errno
+        # Jupyter lets a denied permission become a 500.
+        return 403 if isinstance(error, PermissionError) and not isinstance(manager, AtomicContentsManager) else error.errno
 
 
 async def assert_same_answers(managers, question, paths):

@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 from tornado.httpclient import HTTPClientError
 
-from regent_jupyter.contents import atomic
+from regent_jupyter.contents import staging
 
 
 async def test_a_saved_notebook_replaces_the_file_and_a_reader_keeps_the_old_content(api, notebooks):
@@ -40,9 +40,9 @@ async def test_an_upload_ignores_a_repeated_chunk_and_refuses_a_gap(save, notebo
 async def test_the_last_chunk_of_an_expired_upload_is_refused(save, notebooks):
     await save("expired", "old")
     await save("expired", "begun", 1)
-    for file in Path(atomic.STAGING).glob("upload-*"):
+    for file in Path(staging.STAGING).glob("upload-*"):
         os.utime(file, (0, time.time() - 2 * 86400))
-    atomic._sweep()
+    staging._sweep()
     with pytest.raises(HTTPClientError, match="409"):
         await save("expired", "end", -1)
     assert (notebooks / "expired").read_bytes() == b"old"

@@ -1,5 +1,6 @@
 """Fixtures that put the share and the container's settings into a temporary folder."""
 
+import os
 import subprocess
 
 import pytest
@@ -10,7 +11,7 @@ from regent_signatures import FolderSignatureStore
 
 # The constants that name a path in /shared/.jupyter. A module that imports one has a copy of its own.
 STATE_PATHS = {
-    "contents.atomic.STAGING": "staging",
+    "contents.staging.STAGING": "staging",
     "contents.uploads.STAGING": "staging",
     "jobs.files.FOLDER": "jobs",
     "outputs.ledger.PATH": "outputs/ledger.json",
@@ -34,14 +35,25 @@ def volume(tmp_path):
 def notebooks(volume, tmp_path, monkeypatch):
     """Jupyter's root folder, which is also the working directory. As in a container, Regent reaches its own files through a link."""
     (shared := tmp_path / "shared").symlink_to(volume)
-    for name, path in STATE_PATHS.items():
-        monkeypatch.setattr(f"regent_jupyter.{name}", str(shared / ".jupyter" / path))
-    (settings := tmp_path / "settings").mkdir()
-    monkeypatch.setattr("regent_jupyter.container.settings.FOLDER", settings)
+    redirect_state(monkeypatch, shared, tmp_path / "settings")
     (root := volume / "notebooks").mkdir()
     monkeypatch.chdir(root)
     with write_permissions_enforced():
         yield root
+
+
+def redirect_state(monkeypatch, shared, settings):
+    for name, path in STATE_PATHS.items():
+        monkeypatch.setattr(f"regent_jupyter.{name}", str(shared / ".jupyter" / path))
+    settings.mkdir()
+    monkeypatch.setattr("regent_jupyter.container.settings.FOLDER", settings)
+    monkeypatch.setattr("regent_jupyter.contents.staging._recorded_folders", set())
+    # A request returns only when its work is done, however slow the machine is.
+    monkeypatch.setattr("regent_jupyter.versions.deletions.WAIT_S", 600)
+
+
+def other_file_system(path):
+    return next(folder for folder in ("/dev/shm", "/var/tmp") if os.stat(folder).st_dev != os.stat(path).st_dev)
 
 
 def new_notary(root):

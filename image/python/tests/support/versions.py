@@ -12,7 +12,7 @@ from support.share import new_notary, sh
 from tornado.web import HTTPError
 
 from regent_jupyter.container import settings
-from regent_jupyter.contents.manager import remove_tree
+from regent_jupyter.contents.trees import remove_tree
 from regent_jupyter.versions import store
 from regent_jupyter.versions.manager import VersionedContentsManager
 
@@ -23,8 +23,8 @@ STORE = "../.jupyter/versions"
 class Manager(VersionedContentsManager):
     """A second instance stands for the Jupyter that serves after a failover."""
 
-    def __init__(self):
-        super().__init__(root_dir=os.getcwd(), notary=new_notary(os.getcwd()))
+    def __init__(self, **options):
+        super().__init__(root_dir=os.getcwd(), notary=new_notary(os.getcwd()), **options)
 
     async def write(self, path, *contents, **more):
         for content in contents:
@@ -53,6 +53,7 @@ class Manager(VersionedContentsManager):
 
     def maintain(self, days_later=0.001):
         """Does one round of the work of the upkeep thread."""
+        self.history.deleted.settle().result()
         with patch("time.time", return_value=time.time() + days_later * 86400):
             self.history.store.measure_trash()
             self.history.store.expire()

@@ -3,24 +3,25 @@
 import errno
 import os
 import tempfile
+import threading
 from pathlib import Path
+from unittest.mock import patch
 
 import pytest
-from support.share import sh
-from support.versions import MIB, STORE, Manager, set_limit
+from support.share import other_file_system, sh
+from support.versions import MIB, STORE, Manager, refused, set_limit
 
-from regent_jupyter.contents import atomic
-from regent_jupyter.contents.manager import remove_tree
+from regent_jupyter.contents import atomic, staging, tree_copy
+from regent_jupyter.contents.trees import remove_tree
 from regent_jupyter.server.readiness import can_save
-from regent_jupyter.versions import store, tree_copy
+from regent_jupyter.versions import deletions
 
 LISTING = "find . -printf '%p %y %m %l %T@\\n' | sort"
 
 
 @pytest.fixture
 def manager(notebooks, monkeypatch):
-    other = next(folder for folder in ("/dev/shm", "/var/tmp") if os.stat(folder).st_dev != notebooks.stat().st_dev)
-    root = Path(tempfile.mkdtemp(dir=other), "notebooks")
+    root = Path(tempfile.mkdtemp(dir=other_file_system(notebooks)), "notebooks")
     root.mkdir()
     (notebooks.parent / ".jupyter").mkdir()
     (root.parent / ".jupyter").symlink_to(notebooks.parent / ".jupyter")
@@ -104,30 +105,69 @@ async def test_a_deleted_folder_loses_only_its_largest_files_to_the_limit(manage
     assert sorted(os.listdir("d")) == ["600", "small"]
 
 
-async def test_nothing_is_deleted_if_the_copy_fails(manager, monkeypatch):
-    def fail(*_):
-        raise OSError(errno.EMFILE, "Too many open files")
+@pytest.fixture
+def slow_copy(monkeypatch):
+    """Holds back the copy of a deletion until the event is set."""
+    resume = threading.Event()
+    copy_into = tree_copy.copy_into
+    monkeypatch.setattr(tree_copy, "copy_into", lambda *args: resume.wait() and copy_into(*args))
+    monkeypatch.setattr(deletions, "WAIT_S", 0)
+    yield resume
+    resume.set()
 
+
+async def test_a_deleted_folder_goes_before_its_copy_and_later_files_are_not_lost(manager, slow_copy):
+    sh("git init -q; mkdir -p p/d; echo old > p/d/a")
+    working_folder = os.open("p/d", os.O_RDONLY)
+    await manager.delete("p/d")
+    assert sh("ls p; git status --short") == b""
+    Path(f"/proc/self/fd/{working_folder}/late").write_text("late")
+    os.close(working_folder)
+    sh("mkdir p/d; echo new > p/d/b")
+    await manager.rename("p", "q")
+    slow_copy.set()
+    manager.maintain()
+    assert sh("ls -A; cat q/d/*") == b".git\nq\nnew\n"
+    assert [await manager.contents(path) for path in ("q/d/a", "q/d/late")] == [[b"old\n"], [b"late"]]
+
+
+async def test_a_folder_can_be_restored_while_it_is_copied(manager, slow_copy):
     sh("mkdir d; echo x > d/a")
-    monkeypatch.setattr(tree_copy.shutil, "copyfileobj", fail)
-    with pytest.raises(OSError, match="Too many"):
+    await manager.delete("d")
+    await manager.restore("d")
+    slow_copy.set()
+    manager.maintain()
+    assert sh(f"ls -A; cat d/a; ls {STORE}/trash") == b"d\nx\n"
+
+
+async def test_a_deletion_whose_copy_fails_stays_readable_and_the_next_server_completes_it(manager):
+    sh("mkdir d; echo x > d/a")
+    with patch.object(tree_copy, "copy_into", side_effect=OSError(errno.EMFILE, "Too many open files")):
         await manager.delete("d")
-    assert sh("cat d/a") == b"x\n"
-    assert await manager.list_versions("d") == []
-    assert os.listdir(f"{store.FOLDER}/trash") == []
+    assert await manager.contents("d/a") == [b"x\n"]
+    (successor := Manager()).maintain()
+    assert (os.listdir(), await successor.contents("d/a")) == ([], [b"x\n"])
+
+
+async def test_a_move_to_another_file_system_keeps_modes_and_a_refused_one_leaves_no_copy(manager, notebooks):
+    sh(f"ln -s {notebooks} far; mkdir d fixed; echo x | tee fixed/b > d/a; chmod 640 d/a; chmod 555 fixed")
+    await manager.rename("d", "far/d")
+    with refused(403):
+        await manager.rename("fixed/b", "far/b")
+    assert sh("ls -A; ls -A far/; stat -c %a far/d/a; cat far/d/a").split() == [b"far", b"fixed", b"d", b"640", b"x"]
 
 
 async def test_the_next_server_removes_what_a_killed_save_left_and_nothing_else(manager, monkeypatch):
     sh("mkdir d; touch d/.~save-000000000000-mine")
     # The block never ends, as in a server that is killed.
-    unfinished = atomic.staged_path(os.path.abspath("d/a"))
+    unfinished = staging.staged_path(os.path.abspath("d/a"))
     Path(unfinished.__enter__()).write_text("half")
-    atomic._sweep()
+    staging._sweep()
     assert len(os.listdir("d")) == 2
-    monkeypatch.setattr(atomic, "_OWN_PREFIX", ".~save-111111111111-")
-    atomic._sweep()
+    monkeypatch.setattr(staging, "_OWN_PREFIX", ".~save-111111111111-")
+    staging._sweep()
     assert os.listdir("d") == [".~save-000000000000-mine"]
-    assert os.listdir(atomic.STAGING) == []
+    assert os.listdir(staging.STAGING) == []
 
 
 def test_the_readiness_probe_leaves_no_trace_and_notices_a_read_only_folder(manager):

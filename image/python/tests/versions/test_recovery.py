@@ -4,37 +4,25 @@ import errno
 import itertools
 import os
 import time
-from contextlib import ExitStack, contextmanager, suppress
+from contextlib import contextmanager, suppress
 from unittest.mock import patch
 
 import pytest
 from support.share import sh
+from support.steps import Killed, at_each_step
 from support.versions import STORE, Manager, empty_share
 from tornado.web import HTTPError
-
-
-class Killed(BaseException):
-    pass
 
 
 @contextmanager
 def failing_from(step, error):
     """Makes every file operation after the first `step` ones raise `error`. Yields the list of operations so far."""
-    calls = []
 
-    def failing(real):
-        def call(*args, **options):
-            calls.append(real)
-            if len(calls) > step:
-                raise error
-            return real(*args, **options)
+    def fail(number, *_):
+        if number >= step:
+            raise error
 
-        return call
-
-    with ExitStack() as stack, suppress(Killed, HTTPError, OSError):
-        for name in ("os.link", "os.rename", "os.replace", "os.unlink", "os.fsync", "builtins.open"):
-            module, function = name.split(".")
-            stack.enter_context(patch(name, failing(getattr(__import__(module), function))))
+    with at_each_step(fail) as calls, suppress(Killed, HTTPError, OSError):
         yield calls
 
 

@@ -112,7 +112,7 @@ async def test_a_save_that_cannot_fit_costs_no_history_and_one_that_fails_with_s
         await manager.write_notebook("b.ipynb", json.loads("[" * 100 + "0," * 120_000 + "0" + "]" * 100))
     assert len(await manager.contents("a")) == 8
     with (
-        patch("os.replace", side_effect=OSError(errno.EDQUOT, "")),
+        patch("regent_jupyter.contents.atomic.rename_new", side_effect=OSError(errno.EDQUOT, "")),
         patch("regent_jupyter.versions.manager.ROOM_TIMEOUT_S", 0),
         refused(500),
     ):

@@ -1,5 +1,5 @@
 """
 Jupyter's contents API on the share: atomic writes, chunked uploads and fast listings.
 
-May import: container.
+May import: container, regent_checkpoint.memory.
 """

@@ -1,127 +1,99 @@
 """
-Atomic file replacement. New content is written in a staging folder on the share and renamed over its target, so a reader sees the old or
-the new content, and a killed writer leaves nothing among the user's files. A target on another file system is staged in its own folder,
-which the next server sweeps.
+Replaces a file. Saves, uploads, copies, restores and kept outputs all end in `commit`, which alone decides how.
+
+New content is staged and renamed over its target, so that a reader sees the old or the new content. The file is rewritten in place only
+if its folder is read-only, or if a new file could not get its owner, group or ACL.
 """
 
 import errno
 import os
-import re
-import secrets
-import shutil
 import stat
-import threading
-import time
 from collections.abc import Callable, Generator
 from contextlib import contextmanager, suppress
 from functools import partial
 from pathlib import Path
-from queue import SimpleQueue
-from typing import IO, Any
+from typing import IO, Any, NamedTuple
 
 from regent_jupyter.container import name_cache
-from regent_jupyter.container.share import is_outage
 
-STAGING = "/shared/.jupyter/staging"
-UPLOAD_PREFIX = "upload-"
+from .access import Access, access_from, attributes_of, grant, grant_exactly, set_user_attributes
+from .staging import is_beside_target, retain, staged_path
+from .stream import Content, busy_error, copy_into, pieces_of, write_pieces
+from .trees import is_unchanged, os_error, rename_new, require_writable, status_of, sync_path
+
 MAX_LINKS = 40
-UPLOAD_EXPIRY_S = 24 * 3600
-# The first sweep leaves the share to the requests that waited for a failover.
-FIRST_SWEEP_S, SWEEP_INTERVAL_S = 1, 3600
-_OWN_PREFIX = f".~save-{secrets.token_hex(6)}-"
-# A link in STAGING to a folder in which the server with that prefix stages files.
-_FOLDER_RECORD = re.compile(r"(\.~save-[0-9a-f]{12}-)folder-[0-9a-f]+")
-_recorded_folders: set[str] = set()
-RETAIN_S = 2
-# Links to replaced files, each with the monotonic time at which it is removed.
-_retained: SimpleQueue[tuple[float, str]] = SimpleQueue()
+ATTEMPTS = 3
 
-# Called with a file and its status just before it is replaced, and with True if it is then rewritten in place. Returns whether it keeps
-# a link to the file for at least RETAIN_S.
-KeepPrevious = Callable[[str, os.stat_result, bool], bool]
-# Called immediately before the rename. If it raises, nothing is replaced.
+
+class Previous(NamedTuple):
+    """A file that is about to be replaced."""
+
+    file: str
+    status: os.stat_result
+    access: Access
+    is_in_place: bool
+
+    @property
+    def can_link(self) -> bool:
+        """Whether a hard link is as good as a copy, because no other name will lead to the content."""
+        return not self.is_in_place and self.status.st_nlink == 1
+
+
+# Secures the previous content, and is called again if that changes meanwhile. Returns whether it keeps a hard link to the file for at
+# least RETAIN_S. If it raises, nothing is replaced.
+KeepPrevious = Callable[[Previous], bool]
+# Called immediately before the replacement. If it raises, nothing is replaced.
 Check = Callable[[], None]
 
 
-def staging_folder(target: str, device: int | None = None) -> str:
-    """STAGING, or the target's own folder if that is writable and on another file system, which no rename from STAGING reaches."""
-    parent = os.path.dirname(target)
-    device = os.stat(parent).st_dev if device is None else device
-    with suppress(OSError):
-        try:
-            staging = os.stat(STAGING)
-        except FileNotFoundError:
-            os.makedirs(STAGING, mode=0o700)
-            staging = os.stat(STAGING)
-        is_writable = (staging.st_uid == os.geteuid() and staging.st_mode & stat.S_IWUSR) or os.access(STAGING, os.W_OK)
-        if is_writable and (staging.st_dev == device or not os.access(parent, os.W_OK)):
-            return STAGING
-    return parent
+def refuse_existing(previous: Previous) -> bool:
+    """The `KeepPrevious` for a name that must still be free."""
+    raise os_error(errno.EEXIST, previous.file)
 
 
 @contextmanager
-def staged_path(target: str, device: int | None = None) -> Generator[str]:
-    """Yields an unused path at which to build `target`. Removes what is there if the block fails. Its `device` saves a lookup."""
-    if (folder := staging_folder(target, device)) != STAGING:
-        _record_folder(folder)
-    path = os.path.join(folder, _OWN_PREFIX + secrets.token_hex(6))
-    try:
-        yield path
-    except BaseException:
-        _remove(path)
-        raise
-
-
-def _record_folder(folder: str) -> None:
-    """Once per folder and server, because creating a file on the share takes longer than a whole save elsewhere."""
-    if folder not in _recorded_folders:
-        with suppress(OSError):
-            os.symlink(os.path.abspath(folder), os.path.join(STAGING, f"{_OWN_PREFIX}folder-{secrets.token_hex(6)}"))
-            _recorded_folders.add(folder)
-
-
-@contextmanager
-def replacing(path: str, mode: int | None = None, keep: KeepPrevious | None = None) -> Generator[str]:
-    """Yields a path to write to, whose content replaces `path` if the block succeeds. Follows symbolic links."""
+def replacing(path: str) -> Generator[str]:
+    """Like `replacement_file`, for a writer that needs an unused path."""
     target = writable_target(path)
     with staged_path(target) as staged:
         yield staged
-        commit(staged, target, mode, keep)
+        with open(staged, "rb") as file:
+            commit(file, target)
 
 
 @contextmanager
 def replacement_file(
-    path: str, encoding: str | None = None, mode: int | None = None, keep: KeepPrevious | None = None, check: Check | None = None
+    path: str, encoding: str | None = None, access: Access | None = None, keep: KeepPrevious | None = None, check: Check | None = None
 ) -> Generator[IO[Any]]:
-    """Like `replacing`, but yields the open file, which saves opening it again. It is binary without an encoding."""
+    """Yields a file whose content replaces `path` if the block succeeds. It is binary without an encoding. Follows symbolic links."""
     target, status = _writable_target(path)
-    # Beside its target, other users could read the staged content of a private file.
-    private = (mode if mode is not None else status.st_mode if status else 0o666) & 0o666 | 0o600
-    with (
-        staged_path(target, status.st_dev if status else None) as staged,
-        open(staged, "x" if encoding else "xb", encoding=encoding, opener=partial(os.open, mode=private)) as file,
-    ):
-        yield file
-        file.flush()
-        _commit_open(file.fileno(), staged, target, mode, keep, check)
+    with staged_path(target, status.st_dev if status else None) as staged:
+        # Beside its target, other users could open the file before it has its access. Elsewhere, the right mode saves a chmod.
+        is_private = access or (status and is_beside_target(staged))
+        mode = 0o600 if is_private else status.st_mode & 0o666 | 0o600 if status else 0o666
+        with open(staged, "x" if encoding else "xb", encoding=encoding, opener=partial(os.open, mode=mode)) as file:
+            yield file
+            file.flush()
+            commit(file, target, access, keep, check)
 
 
 def writable_target(path: str) -> str:
-    """Resolves a symbolic link. Raises OSError if the file may not be written, which a rename would not check."""
+    """Resolves a symbolic link. Raises OSError if the file may not be read and written, which a rename would not check."""
     return _writable_target(path)[0]
 
 
 def _writable_target(path: str) -> tuple[str, os.stat_result | None]:
     """Also returns the status of a regular file."""
     target, status = _follow_links(path)
-    mode = status.st_mode if status else 0
-    if stat.S_ISDIR(mode):
-        raise IsADirectoryError(errno.EISDIR, os.strerror(errno.EISDIR), path)
-    checked = target if mode else os.path.dirname(target)
-    if not os.access(checked, os.W_OK):
-        code = errno.EACCES if os.path.exists(checked) else errno.ENOENT
-        raise OSError(code, os.strerror(code), path)
-    return target, status if stat.S_ISREG(mode) else None
+    if status is None:
+        require_writable(os.path.dirname(target))
+        return target, None
+    if stat.S_ISDIR(status.st_mode):
+        raise os_error(errno.EISDIR, path)
+    # For the owner, the mode decides, which saves a request to the share.
+    if not ((status.st_uid == os.geteuid() and status.st_mode & 0o600 == 0o600) or os.access(target, os.R_OK | os.W_OK)):
+        raise os_error(errno.EACCES, path)
+    return target, status if stat.S_ISREG(status.st_mode) else None
 
 
 def _follow_links(path: str) -> tuple[str, os.stat_result | None]:
@@ -134,81 +106,104 @@ def _follow_links(path: str) -> tuple[str, os.stat_result | None]:
         if not stat.S_ISLNK(status.st_mode):
             return path, status
         path = os.path.join(os.path.dirname(path), os.readlink(path))
-    raise OSError(errno.ELOOP, os.strerror(errno.ELOOP), path)
+    raise os_error(errno.ELOOP, path)
 
 
-def commit(staged: str, target: str, mode: int | None = None, keep: KeepPrevious | None = None) -> None:
-    """Durably replaces `target` with `staged`. Keeps the target's extended attributes, and by default its mode."""
-    with open(staged, "rb") as file:
-        _commit_open(file.fileno(), staged, target, mode, keep, None)
-
-
-def _commit_open(descriptor: int, staged: str, target: str, mode: int | None, keep: KeepPrevious | None, check: Check | None) -> None:
-    status = None
-    # The content that is kept, or checked, must be the one that the rename replaces.
-    name_cache.refresh(target)
-    with suppress(FileNotFoundError):
-        status = os.stat(target)
-        current = status.st_mode
-        if not stat.S_ISREG(current):
-            _overwrite(staged, target)
-            return
-        mode = current if mode is None else mode
-        if status.st_gid != os.getegid():
-            with suppress(PermissionError):
-                os.chown(descriptor, -1, status.st_gid)
-        try:
-            for name in os.listxattr(target):
-                if name.startswith(("user.", "system.posix_acl")):
-                    os.setxattr(descriptor, name, os.getxattr(target, name))
-        except OSError as error:
-            if is_outage(error):
-                raise
-    # A stat asks one brick at most. A chmod is a transaction on all of them.
-    written = os.fstat(descriptor)
-    if mode is not None and stat.S_IMODE(mode) != stat.S_IMODE(written.st_mode):
-        os.fchmod(descriptor, stat.S_IMODE(mode))
-    os.fsync(descriptor)
-    if status and os.path.dirname(staged) == os.path.dirname(target) != STAGING and _changes_access(status, written):
-        if check:
-            check()
-        _write_in_place(staged, target, status, keep)
-        return
-    if status and not (keep and keep(target, status, False)):
-        _retain(target)
-    if check:
+def commit(
+    staged: IO[Any], target: str, access: Access | None = None, keep: KeepPrevious | None = None, check: Check | None = None
+) -> None:
+    """
+    Durably gives `target` the content of a staged file. An existing target keeps its attributes and, without `access`, its access.
+    Raises OSError with EBUSY if another program keeps changing it.
+    """
+    written = os.fstat(descriptor := staged.fileno())
+    is_on_share = _is_glusterfs(written.st_dev)
+    if access:
+        grant(descriptor, access)
+    for attempt in range(ATTEMPTS):
+        # The content that is kept, or checked, must be the one that is replaced.
         name_cache.refresh(target)
-        check()
-    try:
-        os.replace(staged, target)
-    except OSError as error:
-        is_denied = isinstance(error, PermissionError) or (error.errno == errno.EXDEV and not os.access(os.path.dirname(target), os.W_OK))
-        if not is_denied:
-            raise
-        # The file is writable but its folder is not, so an atomic replacement is impossible.
-        if status and keep:
-            keep(target, status, True)
-        _overwrite(staged, target)
-        sync_path(target)
-    else:
+        target, status = _follow_links(target)
+        if status and not stat.S_ISREG(status.st_mode):
+            return _write_to_device(staged.name, target, status)
+        previous = status and _prepare(staged, os.fstat(descriptor) if attempt else written, target, status, keeps_access=not access)
+        os.fsync(descriptor)
+        if previous and not (keep and keep(previous)):
+            if keep and not is_unchanged(status, status_of(target)):
+                continue
+            if not (previous.is_in_place or is_beside_target(staged.name)):
+                retain(target)
+        if check:
+            name_cache.refresh(target)
+            check()
+        if previous and previous.is_in_place:
+            if _write_in_place(staged.name, written.st_size, previous):
+                return
+            continue
+        try:
+            # On the share, `rename_new` would only repeat the lookup above.
+            (os.replace if previous or is_on_share else rename_new)(staged.name, target)
+        except FileExistsError:
+            continue
         # GlusterFS ignores fsync on a folder. On a brick's journaling file system, fsync on the file also commits its rename.
         os.fsync(descriptor)
-        if not _is_glusterfs(written.st_dev):
+        if not is_on_share:
             sync_path(os.path.dirname(target))
+        return
+    raise busy_error()
 
 
-def _changes_access(current: os.stat_result, written: os.stat_result) -> bool:
-    """Whether a rename would give a file of the host to another owner, or its group's rights to another group."""
-    has_group_rights = (current.st_mode >> 3 ^ current.st_mode) & 0o7 != 0
-    return written.st_uid != current.st_uid or (written.st_gid != current.st_gid and has_group_rights)
+def _prepare(staged: IO[Any], written: os.stat_result, target: str, status: os.stat_result, keeps_access: bool) -> Previous | None:
+    """Gives the staged file the metadata of its target, and decides whether a rename will do. Returns None if the target is gone."""
+    try:
+        access = access_from(status, attributes := attributes_of(target))
+    except FileNotFoundError:
+        return None
+    set_user_attributes(staged.fileno(), attributes)
+    try:
+        require_writable(os.path.dirname(target))
+    except PermissionError:
+        return Previous(target, status, access, is_in_place=True)
+    is_in_place = keeps_access and not grant_exactly(staged.fileno(), written, access, may_have_acl=is_beside_target(staged.name))
+    return Previous(target, status, access, is_in_place)
 
 
-def _write_in_place(staged: str, target: str, status: os.stat_result, keep: KeepPrevious | None) -> None:
-    if keep:
-        keep(target, status, False)
-        keep(target, status, True)
-    _overwrite(staged, target)
-    sync_path(target)
+def _write_in_place(staged: str, size: int, previous: Previous) -> bool:
+    """Overwrites a file, and undoes that after an error such as a full disk. Returns False if the file has changed since it was kept."""
+    with (
+        open(staged, "rb") as new,
+        open(previous.file, "r+b", buffering=0) as file,
+        staged_path(previous.file, previous.status.st_dev) as undo_path,
+        open(undo_path, "x+b", buffering=0, opener=partial(os.open, mode=0o600)) as undo,
+    ):
+        # The file is truncated last, so only the range that is overwritten needs a backup.
+        write_pieces(undo.fileno(), Content(file, min(size, previous.status.st_size)))
+
+        def overwrite(source: IO[bytes], length: int) -> None:
+            source.seek(0)
+            file.seek(0)
+            write_pieces(file.fileno(), pieces_of(source))
+            os.ftruncate(file.fileno(), length)
+
+        if is_current := is_unchanged(previous.status, status_of(previous.file)):
+            try:
+                overwrite(new, size)
+            except OSError:
+                overwrite(undo, previous.status.st_size)
+                raise
+            os.fsync(file.fileno())
+            os.unlink(staged)
+        os.unlink(undo_path)
+    return is_current
+
+
+def _write_to_device(staged: str, target: str, status: os.stat_result) -> None:
+    """Writes through a link to a device such as /dev/null. A pipe is refused, because it would block."""
+    if stat.S_ISFIFO(status.st_mode):
+        raise os_error(errno.ENXIO, target)
+    with open(target, "wb") as device:
+        copy_into(staged, device)
+    os.unlink(staged)
 
 
 def _is_glusterfs(device: int) -> bool:
@@ -217,92 +212,3 @@ def _is_glusterfs(device: int) -> bool:
         mounts = Path("/proc/self/mountinfo").read_bytes().split(b"\n")
         return any(b" - fuse.glusterfs " in mount and mount.split()[2] == number for mount in mounts)
     return False
-
-
-def staged_bytes() -> int:
-    """The space that unfinished saves and uploads take."""
-    total = 0
-    with suppress(FileNotFoundError):
-        for name in os.listdir(STAGING):
-            with suppress(FileNotFoundError):
-                total += os.lstat(os.path.join(STAGING, name)).st_size if name.startswith((UPLOAD_PREFIX, _OWN_PREFIX)) else 0
-    return total
-
-
-def start_sweeping() -> None:
-    """Removes replaced files, expired uploads and what earlier servers left in STAGING. Only the Jupyter that serves may call this."""
-
-    def sweep_forever() -> None:
-        time.sleep(FIRST_SWEEP_S)
-        while True:
-            _sweep()
-            time.sleep(SWEEP_INTERVAL_S)
-
-    def release_forever() -> None:
-        while True:
-            due, link = _retained.get()
-            time.sleep(max(0, due - time.monotonic()))
-            with suppress(OSError):
-                os.unlink(link)
-
-    for work in (sweep_forever, release_forever):
-        threading.Thread(target=work, daemon=True).start()
-
-
-def _retain(target: str) -> None:
-    """GlusterFS drops an inode with its last link. A reader on another agent that has just resolved the old file would get ESTALE."""
-    link = os.path.join(STAGING, f"replaced-{secrets.token_hex(8)}")
-    with suppress(OSError):
-        os.link(target, link)
-        _retained.put((time.monotonic() + RETAIN_S, link))
-
-
-def _sweep() -> None:
-    with suppress(OSError), os.scandir(STAGING) as entries:
-        for entry in entries:
-            is_resumable = entry.name.startswith(UPLOAD_PREFIX) and time.time() - entry.stat().st_mtime < UPLOAD_EXPIRY_S
-            if not is_resumable and not entry.name.startswith(_OWN_PREFIX) and not _records_unfinished_upload(entry):
-                if record := _FOLDER_RECORD.fullmatch(entry.name):
-                    _sweep_folder(entry.path, prefix=record[1])
-                _remove(entry.path)
-
-
-def _sweep_folder(folder: str, prefix: str) -> None:
-    """The folder is the user's, so only names with the random prefix of that server are removed."""
-    with suppress(OSError):
-        for name in os.listdir(folder):
-            if name.startswith(prefix):
-                _remove(os.path.join(folder, name))
-
-
-def _records_unfinished_upload(entry: os.DirEntry[str]) -> bool:
-    """Without its record, the late last chunk of an expired upload would be appended to the old file."""
-    if not (entry.name.startswith(UPLOAD_PREFIX) and entry.name.endswith(".json")):
-        return False
-    with open(entry.path, "rb") as record:
-        return not record.read().startswith(b"[-1,")
-
-
-def _overwrite(staged: str, target: str) -> None:
-    shutil.copyfile(staged, target)
-    os.unlink(staged)
-
-
-def sync_path(path: str) -> None:
-    # A path without read permission cannot be opened for fsync.
-    with suppress(PermissionError):
-        descriptor = os.open(path, os.O_RDONLY)
-        try:
-            os.fsync(descriptor)
-        finally:
-            os.close(descriptor)
-
-
-def _remove(path: str) -> None:
-    with suppress(OSError):
-        if stat.S_ISDIR(os.lstat(path).st_mode):
-            for folder, _, _ in os.walk(path):
-                os.chmod(folder, 0o700)
-            shutil.rmtree(path)
-        else:
-            os.unlink(path)

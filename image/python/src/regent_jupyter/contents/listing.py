@@ -55,19 +55,23 @@ def list_folder(os_path: str, path: str, allow_hidden: bool, hide_globs: Sequenc
     finally:
         os.close(folder)
 
-    user, groups = os.geteuid(), {os.getegid(), *os.getgroups()}
+    user = os.geteuid()
+
+    def permits(name: str, found: _Attributes, permissions: int) -> bool:
+        # An ACL does not apply to the owner, so the mode decides without a lookup.
+        return found.mode >> 6 & permissions == permissions if found.uid == user else os.access(os.path.join(os_path, name), permissions)
+
     models: list[Model] = []
     links: list[str] = []
     for name, found in (entry for batch in batches for entry in batch):
         if found is None:
             continue
         entry_path = f"{path}/{name}".strip("/")
-        access = found.mode >> (6 if found.uid == user else 3 if found.gid in groups else 0)
         if stat.S_ISLNK(found.mode):
             links.append(entry_path)
         # Jupyter counts a folder that it cannot enter as hidden.
-        elif stat.S_ISREG(found.mode) or (stat.S_ISDIR(found.mode) and (allow_hidden or access & os.R_OK and access & os.X_OK)):
-            models.append(_model(name, entry_path, found, bool(access & os.W_OK)))
+        elif stat.S_ISREG(found.mode) or (stat.S_ISDIR(found.mode) and (allow_hidden or permits(name, found, os.R_OK | os.X_OK))):
+            models.append(_model(name, entry_path, found, permits(name, found, os.W_OK)))
     return models, links
 
 

@@ -1,7 +1,7 @@
 """
 Jupyter's contents API with atomic writes. Jupyter's own manager truncates a file and rewrites it in place.
 
-Renames run on the event loop, so that none falls between the stat and the open of a download. Several overrides only save
+A save renames on the event loop, so that this cannot fall between the stat and the open of a download. Several overrides only save
 lookups: without the cache, each component of each path is a round trip to the bricks.
 """
 
@@ -17,58 +17,25 @@ from datetime import UTC, datetime
 from typing import IO, Any, override
 
 from jupyter_core.paths import is_file_hidden, is_hidden
-from jupyter_server.services.contents.filecheckpoints import AsyncFileCheckpoints
 from jupyter_server.services.contents.filemanager import AsyncFileContentsManager
-from jupyter_server.utils import ApiPath, to_os_path
+from jupyter_server.services.contents.manager import copy_pat
 from tornado.web import HTTPError
 from traitlets import default
 
-from regent_jupyter.container.share import HOME, is_outage
+from regent_jupyter.container.share import HOME
 
-from .atomic import KeepPrevious, replacement_file, replacing, staged_path
+from . import stream
+from .atomic import KeepPrevious, refuse_existing, replacement_file
+from .checkpoints import AtomicCheckpoints
 from .listing import describe_file, list_folder
+from .paths import UNAVAILABLE, mode_of, os_path_of, size_of
+from .reading import hash_of_file, require_memory_to_open
+from .staging import delete_permanently, staged_path
+from .tree_copy import move
+from .trees import creating_parents, rename_new, require_writable
 from .uploads import FIRST, LAST, OutOfOrderError, Upload
 
 Model = dict[str, Any]
-
-COPY_BYTES = 1 << 20
-UNAVAILABLE = "The shared storage is unavailable"
-
-
-class AtomicCheckpoints(AsyncFileCheckpoints):
-    @override
-    def _get_os_path(self, path: str) -> str:
-        return _os_path(self.root_dir, path)
-
-    @override
-    async def _copy(self, src: str, dest: str) -> None:
-        """Creates a checkpoint, which is as private as its file and stays replaceable."""
-        with self.perm_to_403(dest):
-            if not stat.S_ISREG(mode := os.stat(src).st_mode):
-                raise HTTPError(400, "Only a file can have a checkpoint")
-            with replacement_file(dest, mode=mode | 0o200) as file:
-                await asyncio.to_thread(_copy_into, src, file)
-
-    @override
-    async def list_checkpoints(self, path: str) -> list[Model]:
-        """Every rename and deletion calls this. `checkpoint_path` would first try to create the folder."""
-        folder, name = os.path.split(self._get_os_path(path))
-        stem, extension = os.path.splitext(name)
-        os_path = os.path.join(folder, self.checkpoint_dir, f"{stem}-checkpoint{extension}")
-        with suppress(OSError):
-            status = os.stat(os_path)
-            # The checkpoints of a read-only folder are elsewhere.
-            if stat.S_ISREG(status.st_mode) and os.access(folder, os.W_OK):
-                return [{"id": "checkpoint", "last_modified": datetime.fromtimestamp(status.st_mtime, UTC)}]
-        if not os.access(folder, os.W_OK):
-            os_path = self.checkpoint_path("checkpoint", path.strip("/"))
-        return [await self.checkpoint_model("checkpoint", os_path)] if stat.S_ISREG(_mode_of(os_path)) else []
-
-    @override
-    async def restore_checkpoint(self, contents_mgr: Any, checkpoint_id: str, path: str) -> None:
-        target = contents_mgr._get_os_path(path)
-        with self.perm_to_403(target), replacing(target) as staged:
-            await asyncio.to_thread(shutil.copy2, self.checkpoint_path(checkpoint_id, path), staged)
 
 
 class AtomicContentsManager(AsyncFileContentsManager):
@@ -80,14 +47,28 @@ class AtomicContentsManager(AsyncFileContentsManager):
 
     @override
     def _get_os_path(self, path: str) -> str:
-        return _os_path(self.root_dir, path)
+        return os_path_of(self.root_dir, path)
+
+    @override
+    @contextmanager
+    def perm_to_403(self, os_path: str = "") -> Generator[None]:
+        """Also gives a status to a read-only disk, and to a conflict with another program."""
+        try:
+            with super().perm_to_403(os_path):
+                yield
+        except OSError as error:
+            if error.errno not in (errno.EROFS, errno.EEXIST, errno.EBUSY):
+                raise
+            name = os.path.basename(os_path or error.filename or "")
+            raise HTTPError(403 if error.errno == errno.EROFS else 409, f"{error.strerror}: {name}") from error
 
     @override
     async def is_hidden(self, path: str) -> bool:  # pyright: ignore[reportIncompatibleMethodOverride]
         """Jupyter also looks up each parent, for a flag that Linux does not have."""
         os_path = os.path.normpath(self._get_os_path(path))
         relative = os.path.relpath(os_path, self.root_dir)
-        return relative != "." and (_has_dot_name(relative) or is_file_hidden(os_path))
+        with self.perm_to_403(os_path):
+            return relative != "." and (_has_dot_name(relative) or is_file_hidden(os_path))
 
     @override
     def _base_model(self, path: str) -> Model:
@@ -97,27 +78,28 @@ class AtomicContentsManager(AsyncFileContentsManager):
 
     @override
     def exists(self, path: str) -> bool:
-        return _mode_of(self._get_os_path(path.strip("/")), follow_symlinks=False) != 0
+        return mode_of(self._get_os_path(path.strip("/")), follow_symlinks=False) != 0
 
     @override
     async def file_exists(self, path: str) -> bool:  # pyright: ignore[reportIncompatibleMethodOverride]
-        return stat.S_ISREG(_mode_of(self._get_os_path(path.strip("/"))))
+        return stat.S_ISREG(mode_of(self._get_os_path(path.strip("/"))))
 
     @override
     async def dir_exists(self, path: str) -> bool:  # pyright: ignore[reportIncompatibleMethodOverride]
-        return stat.S_ISDIR(_mode_of(self._get_os_path(path.strip("/"))))
+        return stat.S_ISDIR(mode_of(self._get_os_path(path.strip("/"))))
 
     @override
     async def rename_file(self, old_path: str, new_path: str) -> None:  # pyright: ignore[reportIncompatibleMethodOverride]
         source, target = (self._get_os_path(path.strip("/")) for path in (old_path, new_path))
         if source == target:
             return
-        if not self.allow_hidden and (is_hidden(source, self.root_dir) or is_hidden(target, self.root_dir)):
-            raise HTTPError(400, "Cannot rename a hidden file or folder")
         try:
-            if _mode_of(target) and not os.path.samefile(source, target):
-                raise HTTPError(409, f"File already exists: {new_path.strip('/')}")
             with self.perm_to_403():
+                if not self.allow_hidden and (is_hidden(source, self.root_dir) or is_hidden(target, self.root_dir)):
+                    raise HTTPError(400, "Cannot rename a hidden file or folder")
+                # Jupyter lets a link replace the file that it leads to.
+                if self.exists(new_path):
+                    raise HTTPError(409, f"File already exists: {new_path.strip('/')}")
                 await self._move(source, target)
         except OSError as error:
             raise HTTPError(404 if error.errno == errno.ENOENT else 500, f"Cannot rename: {error.strerror}") from error
@@ -147,12 +129,29 @@ class AtomicContentsManager(AsyncFileContentsManager):
                 self.emit(data={"action": "get", "path": path})
                 return model
         try:
-            return await super().get(path, content, type, format, require_hash)
+            with self.perm_to_403(os_path := self._get_os_path(path)):
+                # For a hash alone, Jupyter would read the whole file into memory.
+                streams_hash = require_hash and not content and await self.file_exists(path)
+                model = await super().get(path, content, type, format, require_hash and not streams_hash)
+                if streams_hash:
+                    algorithm = str(self.hash_algorithm)
+                    model.update(hash=await asyncio.to_thread(hash_of_file, os_path, algorithm), hash_algorithm=algorithm)
+                return model
         except HTTPError as error:
             # During a remount, the mount point is an empty folder.
             if error.status_code == 404 and not any(map(os.path.lexists, (self.root_dir, HOME))):
                 raise HTTPError(500, UNAVAILABLE) from error
             raise
+
+    @override
+    async def _read_file(self, os_path: str, format: str | None, raw: bool = False) -> Any:  # pyright: ignore[reportIncompatibleMethodOverride]
+        require_memory_to_open(os_path, size_of(os_path), format)
+        return await super()._read_file(os_path, format, raw)
+
+    @override
+    async def _save_directory(self, os_path: str, model: Model, path: str = "") -> None:  # pyright: ignore[reportIncompatibleMethodOverride]
+        with self.perm_to_403(os_path):
+            await super()._save_directory(os_path, model, path)
 
     @override
     async def _dir_model(self, path: str, content: bool = True) -> Model:
@@ -173,15 +172,18 @@ class AtomicContentsManager(AsyncFileContentsManager):
         os_path = self._get_os_path(path.strip("/"))
         if os.path.normpath(os_path) == os.path.normpath(self.root_dir):
             raise HTTPError(400, "Cannot delete the root folder")
-        if not os.path.lexists(os_path) or (not self.allow_hidden and is_hidden(os_path, self.root_dir)):
-            return await super().delete_file(path)
-        if not os.path.islink(os_path) and not (self.is_writable(path) and os.access(os.path.dirname(os_path), os.W_OK)):
-            raise HTTPError(403, f"Permission denied: {path}")
-        with self.perm_to_403(os_path):
+        with self.perm_to_403():
+            if not self.allow_hidden and is_hidden(os_path, self.root_dir):
+                raise HTTPError(400, "Cannot delete a hidden file or folder")
+            if not self.exists(path):
+                raise HTTPError(404, f"File or directory does not exist: {path}")
+            if not (os.path.islink(os_path) or self.is_writable(path)):
+                raise HTTPError(403, f"Permission denied: {path}")
+            require_writable(os.path.dirname(os_path))
             await self._discard(os_path)
 
     async def _discard(self, os_path: str) -> None:
-        await asyncio.to_thread(remove_tree, os_path)
+        await asyncio.to_thread(delete_permanently, os_path)
 
     @override
     async def save(self, model: Model, path: str = "") -> Model:
@@ -202,7 +204,7 @@ class AtomicContentsManager(AsyncFileContentsManager):
                     size = await asyncio.to_thread(upload.add, chunk, content)
                     if chunk != LAST:
                         return _pending_model(path, size)
-                    if upload.needs_copy():
+                    if size > stream.SYNC_BYTES or upload.needs_copy():
                         await asyncio.to_thread(upload.finish, self._keep_previous(os_path))
                     else:
                         upload.finish(self._keep_previous(os_path))
@@ -210,83 +212,62 @@ class AtomicContentsManager(AsyncFileContentsManager):
             raise HTTPError(409, f"Cannot upload {path}: {error}. Start again with chunk 1.") from error
         except OSError as error:
             raise HTTPError(500, f"Cannot upload {path}: {error.strerror}") from error
-        saved = await self.get(path, content=False)
-        self.run_post_save_hooks(model=saved, os_path=os_path)
+        return await self._announce_save(path)
+
+    async def _announce_save(self, path: str, message: str | None = None) -> Model:
+        """Runs the post-save hooks, emits the event, and returns the file's model."""
+        saved = await self.get(path, content=False) | ({"message": message} if message else {})
+        self.run_post_save_hooks(model=saved, os_path=self._get_os_path(path))
         self.emit(data={"action": "save", "path": path})
         return saved
+
+    @override
+    async def copy(self, from_path: str, to_path: str | None = None) -> Model:
+        """Streams a large file. Any other is opened and saved, as in Jupyter, so that pre-save hooks and Jupytext take part."""
+        path = from_path.strip("/")
+        if (size := size_of(source := self._get_os_path(path))) <= stream.SMALL_BYTES:
+            return await super().copy(from_path, to_path)
+        # This refuses a hidden file.
+        await self.get(path, content=False)
+        target = os.path.dirname(path) if to_path is None else to_path.strip("/")
+        if is_new := await self.dir_exists(target):
+            target = os.path.join(target, await self.increment_filename(copy_pat.sub(".", os.path.basename(path)), target, insert="-Copy"))
+        try:
+            with self.perm_to_403():
+                await self._copy_file(source, self._get_os_path(target), size, is_new)
+        except OSError as error:
+            raise HTTPError(
+                404 if error.errno in (errno.ENOENT, errno.ENOTDIR) else 500, f"Cannot copy {path}: {error.strerror}"
+            ) from error
+        saved = await self._announce_save(target)
+        self.emit(data={"action": "copy", "path": target, "source_path": from_path})
+        return saved
+
+    async def _copy_file(self, source: str, target: str, size: int, is_new: bool) -> None:
+        def copy() -> None:
+            with replacement_file(target, keep=refuse_existing if is_new else self._keep_previous(target)) as file:
+                stream.copy_into(source, file)
+
+        await asyncio.to_thread(copy)
 
     @override
     async def _copy_dir(self, from_path: str, to_path_original: str, to_name: str, to_path: str) -> Model:
         source = self._get_os_path(from_path.strip("/"))
         target = self._get_os_path(to_path.strip("/"))
         try:
-            os.makedirs(os.path.dirname(target), exist_ok=True)
-            with staged_path(target) as staged:
-                await asyncio.to_thread(shutil.copytree, source, staged)
+            with creating_parents(target), staged_path(target) as staged:
+                await asyncio.to_thread(shutil.copytree, source, staged, ignore=shutil.ignore_patterns(os.path.basename(staged)))
                 # Moving a folder to another parent needs write permission on it.
-                os.chmod(staged, os.stat(staged).st_mode | 0o200)
-                os.rename(staged, target)
-            shutil.copymode(source, target)
+                os.chmod(staged, (mode := os.stat(staged).st_mode) | 0o200)
+                rename_new(staged, target)
+            os.chmod(target, mode)
         except OSError as error:
             raise HTTPError(400, f"Cannot copy {from_path} to {to_path}: {error.strerror or error}") from error
         return await self.get(to_path, content=False)
 
 
-def _os_path(root: str, path: str) -> str:
-    """Jupyter's own method makes a lookup, only to see whether the path can be encoded."""
-    os_path = to_os_path(ApiPath(path), root)
-    with suppress(UnicodeError):
-        if b"\0" not in os.fsencode(os_path) and os.path.commonpath([root, os_path]) == os.path.normpath(root):
-            return os_path
-    raise HTTPError(404, f"{path!r} is not a path in the root folder")
-
-
 def _has_dot_name(path: str) -> bool:
     return "/." in f"/{path}"
-
-
-def _copy_into(source: str, file: IO[bytes]) -> None:
-    """As shutil.copy2(), which starts with five lookups."""
-    with open(source, "rb") as original:
-        shutil.copyfileobj(original, file, COPY_BYTES)
-    file.flush()
-    shutil.copystat(source, file.name)
-
-
-def _mode_of(os_path: str, follow_symlinks: bool = True) -> int:
-    """0 if there is no such file. Jupyter would take a failure of the share for that too, and overwrite the file."""
-    try:
-        return os.stat(os_path, follow_symlinks=follow_symlinks).st_mode
-    except (OSError, ValueError) as error:
-        if is_outage(error):
-            raise HTTPError(500, UNAVAILABLE) from error
-        return 0
-
-
-def move(source: str, target: str) -> None:
-    """shutil.move() alone would copy and delete after any error."""
-    try:
-        os.rename(source, target)
-    except OSError as error:
-        if error.errno != errno.EXDEV:
-            raise
-        shutil.move(source, target)
-
-
-def remove_tree(top: str) -> None:
-    if os.path.islink(top) or not os.path.isdir(top):
-        return os.unlink(top)
-    try:
-        shutil.rmtree(top)
-    except PermissionError:
-        # Archives and package caches contain read-only folders.
-        with suppress(PermissionError):
-            os.chmod(top, os.stat(top).st_mode | 0o700)
-        for parent, folders, _ in os.walk(top):
-            for folder in (os.path.join(parent, name) for name in folders):
-                if not os.path.islink(folder):
-                    os.chmod(folder, 0o700)
-        shutil.rmtree(top)
 
 
 def decode_file(model: Model) -> bytes:

@@ -10,7 +10,9 @@ import shutil
 from contextlib import suppress
 from typing import NamedTuple
 
-from .atomic import STAGING, UPLOAD_PREFIX, KeepPrevious, commit, replacing, staging_folder, writable_target
+from .atomic import KeepPrevious, commit, replacement_file, replacing, writable_target
+from .staging import STAGING, UPLOAD_PREFIX, staging_folder
+from .stream import copy_into
 
 FIRST, LAST = 1, -1
 
@@ -63,15 +65,16 @@ class Upload:
         """Replaces the target. The record stays until it expires, to recognize a repeated last chunk."""
         if not self._is_staged():
             return
-        if staging_folder(self._target) == STAGING:
-            commit(self._data, self._target, keep=keep)
+        if not self.needs_copy():
+            with open(self._data, "rb") as file:
+                commit(file, self._target, keep=keep)
         else:
-            with replacing(self._target, keep=keep) as staged:
-                shutil.copyfile(self._data, staged)
+            with replacement_file(self._target, keep=keep) as file:
+                copy_into(self._data, file)
             os.unlink(self._data)
 
     def needs_copy(self) -> bool:
-        """Whether `finish` must copy the whole file, because the target is on another file system."""
+        """Whether `finish` must copy the whole file, because it must be staged in the target's own folder."""
         return staging_folder(self._target) != STAGING
 
     def received_bytes(self) -> int:

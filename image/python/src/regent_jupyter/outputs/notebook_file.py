@@ -13,7 +13,8 @@ from typing import cast
 from nbformat import from_dict, v4
 from nbformat.sign import NotebookNotary
 
-from regent_jupyter.contents.atomic import KeepPrevious, replacement_file, staged_path, writable_target
+from regent_jupyter.contents.atomic import KeepPrevious, replacement_file, writable_target
+from regent_jupyter.contents.staging import staged_path
 
 from .runs import Json
 
@@ -94,10 +95,12 @@ class NotebookFile:
             file.write(content)
             file.flush()
             os.fsync(file.fileno())
-            stamp = _stamp(os.fstat(file.fileno()))
+            written = os.fstat(file.fileno())
             if Path(self.path).read_bytes() != self._content:
                 raise ChangedError
-        return stamp
+        # A file that is rewritten in place has its own time.
+        status = os.stat(self.path)
+        return _stamp(status if status.st_ino == self.status.st_ino and Path(self.path).read_bytes() == content else written)
 
     @contextmanager
     def _undoing_if_written(self, content: bytes) -> Generator[None]:
@@ -109,7 +112,7 @@ class NotebookFile:
                 os.link(target, replaced)
             yield
             with suppress(FileNotFoundError):
-                # In a read-only folder, the merge itself writes in place.
+                # The merge itself may have written in place.
                 if Path(replaced).read_bytes() not in (self._content, content) and Path(target).read_bytes() == content:
                     os.replace(replaced, target)
                     raise ChangedError

@@ -11,7 +11,8 @@ from jupyter_server.auth.decorator import allow_unauthenticated
 from jupyter_server.serverapp import ServerApp
 from tornado.web import RequestHandler
 
-from regent_jupyter.contents.atomic import staged_path, staging_folder, writable_target
+from regent_jupyter.contents.atomic import writable_target
+from regent_jupyter.contents.staging import staged_path, staging_folder
 
 # Below the gateway's timeout, so that a hanging share is not reported as a frozen Jupyter.
 TIMEOUT_S = 2

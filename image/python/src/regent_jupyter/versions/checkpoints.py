@@ -21,13 +21,14 @@ from tornado.web import HTTPError
 
 from regent_jupyter.container.settings import versions_bytes
 from regent_jupyter.container.share import is_outage
-from regent_jupyter.contents.manager import AtomicCheckpoints, Model
+from regent_jupyter.contents.checkpoints import AtomicCheckpoints
+from regent_jupyter.contents.manager import Model
+from regent_jupyter.contents.reading import require_memory
+from regent_jupyter.contents.trees import status_of
 
 from . import legacy
 from .errors import http_errors
-from .files import status_of
-from .history import is_kept
-from .store import FOLDER, INDEX
+from .store import FOLDER, INDEX, is_kept
 from .version import Version
 
 if TYPE_CHECKING:
@@ -74,9 +75,8 @@ class VersionCheckpoints(AsyncGenericCheckpointsMixin, AsyncCheckpoints):
         if not await self._is_jupyters(checkpoint_id, path):
             copy = await manager.restore_with_pair(path, checkpoint_id, path)
         else:
-            with http_errors(f"restore {path}"):
-                copy = await manager.in_history_thread(manager.keep_replaced, path, await self._jupyters_file(checkpoint_id, path))
-                await self._files.restore_checkpoint(contents_mgr, checkpoint_id, path)
+            with http_errors(f"restore {path}"), open(await self._jupyters_file(checkpoint_id, path), "rb") as file:
+                copy = await manager.in_history_thread(manager.restore_from, file, Version(legacy.ID, 0, path, "checkpoint", 0, 0), path)
         if copy:
             # This route's response has no body, so the page learns of the copy from the event.
             self.log.warning("The history cannot hold the replaced content of %r, so it is now in %r", path, copy)
@@ -150,8 +150,10 @@ class VersionCheckpoints(AsyncGenericCheckpointsMixin, AsyncCheckpoints):
         manager, checkpoint_id = self._manager, checkpoint if isinstance(checkpoint, str) else checkpoint["id"]
         with http_errors(f"read a checkpoint of {path}"):
             if await self._is_jupyters(checkpoint_id, path):
-                return await manager.in_history_thread(Path(await self._jupyters_file(checkpoint_id, path)).read_bytes)
-            return await manager.in_history_thread(self._history.read, await manager.find_version(path, checkpoint_id))
+                require_memory(path, os.stat(file := await self._jupyters_file(checkpoint_id, path)).st_size)
+                return await manager.in_history_thread(Path(file).read_bytes)
+            require_memory(path, (version := await manager.find_version(path, checkpoint_id)).size)
+            return await manager.in_history_thread(self._history.read, version)
 
     async def _is_jupyters(self, checkpoint_id: str, path: str) -> bool:
         """Jupyter keeps its own checkpoints of hidden files, and in the container those of a read-only folder."""

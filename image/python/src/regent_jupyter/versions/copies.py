@@ -11,11 +11,14 @@ import os
 import secrets
 import threading
 import zlib
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from contextlib import suppress
+from functools import reduce
 from io import FileIO
-from pathlib import Path
+from itertools import chain
 from typing import IO, NamedTuple
+
+from regent_jupyter.contents.stream import Content, pieces_of, write_pieces
 
 from .files import BLOCK_BYTES, is_full
 
@@ -30,6 +33,7 @@ class Copy(NamedTuple):
     # The id that the content gets as the first checkpoint of a notebook that has none. 0 for other files.
     checkpoint_id: int
     author: str = ""
+    access: str = ""
 
 
 class _Fingerprint(NamedTuple):
@@ -47,10 +51,10 @@ class Copies:
         # The latest copy of each path, for as long as the store has it.
         self._latest: dict[str, _Fingerprint] = {}
 
-    def add(self, copy: Copy, content: bytes) -> None:
-        crc = zlib.crc32(content)
-        header = json.dumps({**copy._asdict(), "size": len(content), "crc": crc}).encode()
-        header += b" " * (-(len(header) + 1 + len(content)) % BLOCK_BYTES) + b"\n"
+    def add(self, copy: Copy, content: Content) -> None:
+        crc = _crc(content)
+        header = json.dumps({**copy._asdict(), "size": content.size, "crc": crc}).encode()
+        header += b" " * (-(len(header) + 1 + content.size) % BLOCK_BYTES) + b"\n"
         with self._lock:
             try:
                 self._append(header, content)
@@ -59,14 +63,15 @@ class Copies:
                 if is_full(error):
                     raise
                 self._append(header, content)
-            self._latest[copy.path] = _Fingerprint(copy.modified_s, len(content), crc)
+            self._latest[copy.path] = _Fingerprint(copy.modified_s, content.size, crc)
 
     def is_latest(self, path: str, file: str, status: os.stat_result) -> bool:
         """Whether the file still has the content of the latest copy of `path`. Reads the file."""
         latest = self._latest.get(path)
         if latest is None or latest.size != status.st_size or abs(latest.modified_s - status.st_mtime) > 1e-5:
             return False
-        return zlib.crc32(Path(file).read_bytes()) == latest.crc
+        with open(file, "rb") as source:
+            return _crc(pieces_of(source)) == latest.crc
 
     def forget_latest(self) -> None:
         self._latest.clear()
@@ -92,13 +97,12 @@ class Copies:
             self._close()
             self.forget_latest()
 
-    def _append(self, header: bytes, content: bytes) -> None:
+    def _append(self, header: bytes, content: Content) -> None:
         log = self._log or self._open()
         start, self._is_empty = log.tell(), False
         try:
-            written = os.writev(log.fileno(), (header, content))
-            while written < len(header) + len(content):
-                written += log.write(header[written:] or memoryview(content)[written - len(header) :])
+            pieces = iter(content)
+            write_pieces(log.fileno(), chain([header + next(pieces, b"")], pieces), paces=False)
         except OSError:
             # Nothing may follow an incomplete record.
             with suppress(OSError):
@@ -117,10 +121,14 @@ class Copies:
                 log.close()
 
 
-def read(log: str) -> Iterator[tuple[Copy, bytes]]:
+def read(log: str) -> Iterator[tuple[Copy, Content]]:
     for copy, size, crc, file in _records(log):
-        if zlib.crc32(content := file.read(size)) == crc:
+        if _crc(content := Content(file, size)) == crc:
             yield copy, content
+
+
+def _crc(pieces: Iterable[bytes]) -> int:
+    return reduce(lambda crc, piece: zlib.crc32(piece, crc), pieces, 0)
 
 
 def last_id(log: str) -> int:

@@ -10,8 +10,8 @@ from .objects import DamagedError
 
 STATUS_OF_ERRNO = {
     **dict.fromkeys((errno.ENAMETOOLONG, errno.ELOOP, errno.EXDEV), 400),
-    **dict.fromkeys((errno.EACCES, errno.EPERM), 403),
-    **dict.fromkeys((errno.EEXIST, errno.EISDIR, errno.ENOTDIR), 409),
+    **dict.fromkeys((errno.EACCES, errno.EPERM, errno.EROFS), 403),
+    **dict.fromkeys((errno.EEXIST, errno.EISDIR, errno.ENOTDIR, errno.EBUSY), 409),
     errno.ENOENT: 404,
 }
 

@@ -1,21 +1,15 @@
-"""File operations that distinguish a missing file from a failure of the share."""
+"""Space on the share, and the errors after which work goes on without the history."""
 
 import errno
-import os
 from collections.abc import Generator
 from contextlib import contextmanager
 
 BLOCK_BYTES = 4096
 
 
-def status_of(path: str) -> os.stat_result | None:
-    """Does not follow a final link."""
-    try:
-        return os.lstat(path)
-    except OSError as error:
-        if error.errno not in (errno.ENOENT, errno.ENOTDIR, errno.ENAMETOOLONG):
-            raise
-        return None
+def is_unusable(error: OSError) -> bool:
+    """Whether the store is full, or a user has locked it or put a file in its place. A retry would not help."""
+    return is_full(error) or isinstance(error, PermissionError | FileExistsError | NotADirectoryError)
 
 
 def is_full(error: BaseException | None) -> bool:

@@ -7,6 +7,7 @@ The routes under api/regent for the JupyterLab plugin and `regent versions`. Eac
                                            the differences side by side, if possible, instead of `diff`
     POST    versions/restore?id[&to]       restores a version, by default in place; `replacedCopy` names a copy of the replaced
                                            file, if the history could not hold it
+    POST    versions/restorable            takes `paths` in its body instead, and answers whether their deletion could be undone
 """
 
 import os
@@ -123,6 +124,19 @@ class RestoreHandler(_Handler):
         self.finish({"path": target, "replacedCopy": copy})
 
 
+class RestorableHandler(_Handler):
+    @override
+    @authenticated
+    @authorized
+    async def post(self) -> None:
+        paths = body.get("paths") if isinstance(body := self.get_json_body(), dict) else None
+        if not (isinstance(paths, list) and all(isinstance(path, str) for path in paths)):
+            raise HTTPError(400, 'The body needs "paths", a list of strings')
+        with http_errors("measure the selection"):
+            paths = [self.manager.history_path(path) for path in paths]
+            self.finish({"isRestorable": await self.manager.in_history_thread(self.manager.history.deleted.can_keep, paths)})
+
+
 def _current_content(file: str) -> bytes | None:
     try:
         status = os.stat(file)
@@ -152,4 +166,5 @@ def _model(version: Version, is_same_as_file: bool) -> dict[str, Any]:
 
 def install(app: ServerApp) -> None:
     routes = {"versions": VersionsHandler, "versions/diff": DiffHandler, "versions/restore": RestoreHandler}
+    routes["versions/restorable"] = RestorableHandler
     app.web_app.add_handlers(".*", [(url_path_join(app.base_url, "api/regent", route), handler) for route, handler in routes.items()])

@@ -1,33 +1,29 @@
 """What users do with versions. Every method blocks, and raises OSError if the share fails."""
 
-import errno
-import filecmp
 import os
 import stat
 import threading
-from collections.abc import Callable
-from contextlib import ExitStack, suppress
-from pathlib import Path
+from collections.abc import Callable, Iterator
+from contextlib import ExitStack, nullcontext, suppress
+from typing import IO
 
 from regent_jupyter.container.author import author
-from regent_jupyter.container.settings import versions_bytes
 from regent_jupyter.container.share import is_outage
-from regent_jupyter.contents.atomic import KeepPrevious, staged_path, sync_path
+from regent_jupyter.contents.access import Access, access_of, attributes_of, decode, recorded_access
+from regent_jupyter.contents.aside import set_aside
+from regent_jupyter.contents.atomic import Previous
+from regent_jupyter.contents.stream import Content, pieces_of
+from regent_jupyter.contents.trees import status_of
 
-from . import incoming, legacy, outside, retention, trash, upkeep
+from . import legacy, outside, trash, upkeep
 from .batch import Batch, is_repeated
 from .copies import Copy
-from .files import status_of, stored_bytes, unless_full
-from .index import Index
+from .deletions import Deletions, deletion_of
+from .files import is_unusable, unless_full
 from .interim import InterimFiles
-from .objects import DamagedError, name_of_file
-from .store import SLACK_BYTES, Store, log, renamed, spare_bytes, undelete
-from .tree_copy import Tree
-from .version import Version, is_within, now_ms
-
-
-def is_kept(size: int) -> bool:
-    return (limit := versions_bytes()) > 0 and size <= retention.max_file_bytes(limit)
+from .objects import DamagedError, name_of_file, unpack
+from .store import SLACK_BYTES, Store, is_kept, log, renamed, spare_bytes
+from .version import Version, is_within
 
 
 class History:
@@ -36,48 +32,50 @@ class History:
         self.interim = InterimFiles()
         self._root = root
         self._changed = threading.Event()
+        self.deleted = Deletions(self.store, self._changed)
 
     def start_upkeep(self) -> None:
         """Only the serving Jupyter calls this, for the contents manager that is in place after its extensions have loaded."""
-        upkeep.start(self.store, self._changed)
+        upkeep.start(self.store, self._changed, self.deleted.settle)
 
-    def keep_previous(self, path: str) -> KeepPrevious:
-        """The hook for one save. It takes no lock, and never fails the save."""
-        entry = ""
-
-        def keep(file: str, status: os.stat_result, is_in_place: bool) -> bool:
-            nonlocal entry
-            if not is_kept(status.st_size) or self.interim.includes(path, status):
+    def keep_previous(self, path: str, previous: Previous) -> bool:
+        """Keeps the content that a save replaces, as a `KeepPrevious`. It takes no lock."""
+        file, status, _, is_in_place = previous
+        if not is_kept(status.st_size) or (self.interim.includes(path, status) and not is_in_place):
+            return False
+        self._changed.set()
+        try:
+            # A second copy would cost more than the save. The first one is not synced, so it cannot protect a write in place.
+            if not is_in_place and status.st_dev in self.store.incoming.foreign_devices and self.store.copies.is_latest(path, file, status):
                 return False
-            try:
-                # A second copy would cost more than the save. The first one becomes a version when the next save is recorded.
-                if status.st_dev in self.store.incoming.foreign_devices and self.store.copies.is_latest(path, file, status):
-                    return True
-                if not is_in_place:
-                    entry = self._in_store(lambda: self.store.incoming.add(self.store.ids.new(), path, file))
-                elif entry:
-                    incoming.copy_to(entry, file)
-            except OSError as error:
-                log.warning("Cannot keep the previous version of %r: %s", path, error)
-            self._changed.set()
-            return entry != ""
+            return self._in_store(lambda: self.store.incoming.add(self.store.ids.new(), path, previous))
+        except OSError as error:
+            log.warning("Cannot keep the previous version of %r: %s", path, error)
+            if not is_unusable(error) and status_of(file) and not self.store.copies.is_latest(path, file, status):
+                set_aside(self._root, path, previous, "-before-save")
+        return False
 
-        return keep
-
-    def keep_saved(self, path: str, content: bytes | None, modified_s: float, mode: int, is_notebook: bool) -> None:
+    def keep_saved(
+        self, path: str, saved: tuple[bytes, float] | None = None, access: Access | None = None, is_notebook: bool = False
+    ) -> None:
         """
-        Copies what was just saved, which is read from the file if `content` is None. The copy also becomes the checkpoint of a notebook
-        that turns out to have none. This does not wait for the index, and never fails the save.
+        Copies what was just saved. Without `saved`, its content and time are read from the file. The copy also becomes the checkpoint of
+        a notebook that turns out to have none. This does not wait for the index, and never fails the save.
         """
 
-        def add(content: bytes) -> None:
-            if len(content) < SLACK_BYTES or len(content) < spare_bytes():
-                copy = Copy(self.store.ids.new(), path, modified_s, mode, self.store.ids.new() if is_notebook else 0, author.get())
-                self.store.copies.add(copy, content)
+        def add(content: Content, modified_s: float) -> None:
+            if is_kept(content.size) and (content.size < SLACK_BYTES or content.size < spare_bytes()):
+                known = access or access_of(os.path.join(self._root, path))
+                copy = Copy(self.store.ids.new(), path, modified_s, known.mode, self.store.ids.new() if is_notebook else 0)
+                self.store.copies.add(copy._replace(author=author.get(), access=known.encode()), content)
+
+        def add_file() -> None:
+            with open(os.path.join(self._root, path), "rb") as file:
+                status = os.fstat(file.fileno())
+                add(Content(file, status.st_size), status.st_mtime)
 
         try:
-            saved = Path(self._root, path).read_bytes() if content is None else content
-            self._in_store(lambda: add(saved))
+            self._in_store(lambda: add(Content(saved[0]), saved[1]) if saved else add_file())
         except OSError as error:
             log.warning("Cannot keep a copy of the saved %r: %s", path, error)
         self._changed.set()
@@ -110,7 +108,7 @@ class History:
                 if version.blob and version.path == path:
                     found.append(version)
                 elif not version.blob and is_within(path, version.path) and (copy := self.store.trash.find(version, path)):
-                    inner = _deletion(version.id, version.at_ms, path, copy[1])._replace(author=version.author)
+                    inner = deletion_of(version.id, version.at_ms, path, copy[1])._replace(author=version.author)
                     found.append(version if version.path == path else inner)
                     files[version.id] = copy[0]
 
@@ -146,9 +144,11 @@ class History:
         with suppress(FileNotFoundError, NotADirectoryError, PermissionError, DamagedError):
             status = os.stat(file)
             alike = [each for each in versions if stat.S_ISREG(status.st_mode) and each.type == "file" and each.size == status.st_size]
-            blob = name_of_file(file) if any(each.blob for each in alike) else ""
-            same.update(each.id for each in alike if each.blob and each.blob == blob)
-            same.update(each.id for each in alike if not each.blob and filecmp.cmp(file, self._file_of(each), shallow=False))
+            blob = name_of_file(file) if alike else ""
+            for each in alike:
+                with nullcontext() if each.blob else self.open(each) as kept:
+                    if (name_of_file(kept.name) if kept else each.blob) == blob:
+                        same.add(each.id)
         return same
 
     def is_known(self, path: str) -> bool:
@@ -158,8 +158,17 @@ class History:
         with self.store.open() as index:
             return any(is_within(version.path, path) for version in index.versions.values())
 
+    def open(self, version: Version) -> IO[bytes]:
+        """Opens what the store has of a version, for `pieces`. The file stays readable if the version is removed."""
+        if version.id == legacy.ID:
+            return open(legacy.location(os.path.join(self._root, version.path)), "rb")
+        with suppress(FileNotFoundError), self.store.open() as index:
+            return open(self.store.objects.path(version.blob) if version.blob else self.deleted.locate(index, version), "rb")
+        raise DamagedError
+
     def read(self, version: Version) -> bytes:
-        return self.store.objects.read(version.blob) if version.blob else Path(self._file_of(version)).read_bytes()
+        with self.open(version) as file:
+            return b"".join(pieces(version, file))
 
     def checkpoint(self, path: str) -> Version:
         supersedes = next((copy.modified_s for copy in legacy.versions(self._root, path)), None)
@@ -187,88 +196,6 @@ class History:
                 with suppress(OSError):
                     index.record(versions)
 
-    def delete(self, path: str) -> bool:
-        """Moves a file or folder to the trash. False if it was copied there or cannot be kept, so that the caller must remove it."""
-        source = os.path.join(self._root, path)
-        status = os.lstat(source)
-        try:
-            return self._move_to_trash(path, source, status)
-        except OSError as error:
-            if is_outage(error):
-                raise
-            if error.errno != errno.EXDEV:
-                log.warning("Cannot keep the deleted %r: %s", path, error)
-                return False
-        self._copy_to_trash(path, source, status)
-        return False
-
-    def _move_to_trash(self, path: str, source: str, status: os.stat_result, omitted: int = 0) -> bool:
-        with self.store.open() as index:
-            deletion = _deletion(self.store.ids.new(), now_ms(), path, status)._replace(omitted=omitted, author=author.get())
-            versions = [each for each in index.versions.values() if not each.deletion and is_within(each.path, path)]
-            versions = [each._replace(deletion=deletion.id) for each in versions]
-            # On a full share, users delete in order to free space.
-            if not is_kept(deletion.size) or spare_bytes() < 0:
-                index.record(versions)
-                return False
-            os.makedirs(self.store.trash.folder, mode=0o700, exist_ok=True)
-            index.change([*versions, deletion])
-            try:
-                os.rename(source, self.store.trash.location(deletion.id))
-            except OSError as error:
-                # After an outage, the rename may still have taken effect.
-                if not is_outage(error):
-                    undelete(index, deletion.id, path, path)
-                raise
-        self._measure(deletion)
-        return True
-
-    def _copy_to_trash(self, path: str, source: str, status: os.stat_result) -> None:
-        """For another file system. The copy can take minutes, so it is made without the lock. If it fails, nothing may be deleted."""
-        tree, limit = Tree(source), versions_bytes()
-        tree.limit(retention.max_file_bytes(limit), min(retention.max_folder_bytes(limit), spare_bytes() - SLACK_BYTES))
-        if tree.is_empty():
-            return
-        with staged_path(self.store.trash.location(0)) as staged:
-            tree.copy_to(staged)
-            if not self._move_to_trash(path, staged, status, tree.omitted):
-                trash.remove(staged)
-
-    def move_back(self, version: Version, target: str) -> bool:
-        """Restores a deletion by renaming it. False for a file that must be copied instead."""
-        try:
-            return self._rename_back(version, target)
-        except OSError as error:
-            if error.errno != errno.EXDEV:
-                raise
-        source = self._file_of(version)
-        with staged_path(os.path.join(self._root, target)) as staged:
-            Tree(source).copy_to(staged)
-            if not self._rename_back(version, target, staged):
-                trash.remove(staged)
-                return False
-        return True
-
-    def _rename_back(self, version: Version, target: str, copy: str | None = None) -> bool:
-        """`copy` is renamed instead of the original in the trash, which is then removed."""
-        destination = os.path.join(self._root, target)
-        with self.store.open() as index:
-            source = self._locate(index, version)
-            deletion, exists = index.versions[version.id], status_of(destination)
-            if version.type == "file" and (exists or not target == version.path == deletion.path):
-                return False
-            if exists:
-                raise FileExistsError(errno.EEXIST, os.strerror(errno.EEXIST), target)
-            os.rename(copy or source, destination)
-            if copy:
-                sync_path(os.path.dirname(destination))
-            undelete(index, version.id, version.path, target)
-        if copy:
-            trash.remove(source)
-        if deletion.path != version.path:
-            self._measure(deletion)
-        return True
-
     def reattach(self, version: Version) -> None:
         """Returns a deleted file's versions to the file that was restored from one of them."""
         with self.store.open() as index:
@@ -277,6 +204,7 @@ class History:
 
     def purge(self, top: str, only: int | None = None) -> None:
         """Removes the versions of `top` and of everything below it, or `only` one. A deletion takes its file's versions along."""
+        self.deleted.settle().result()
         with self.store.open() as index:
             chosen = [each for each in index.versions.values() if only in (None, each.id, each.deletion or each.id)]
             # A last save is not listed beside a version with the same content, so it must go with that version.
@@ -295,7 +223,7 @@ class History:
         for location in locations:
             trash.remove(location)
         for parent in parents:
-            self._measure(parent)
+            self.deleted.measure(parent)
         if only in (None, legacy.ID):
             legacy.purge(os.path.join(self._root, top))
 
@@ -312,29 +240,14 @@ class History:
             self.store.create()
             return add()
 
-    def _file_of(self, version: Version) -> str:
-        """For a version without a blob."""
-        if version.id == legacy.ID:
-            return legacy.location(os.path.join(self._root, version.path))
-        with self.store.open() as index:
-            return self._locate(index, version)
 
-    def _locate(self, index: Index, version: Version) -> str:
-        if (deletion := index.versions.get(version.id)) and (found := self.store.trash.find(deletion, version.path)):
-            return found[0]
-        raise DamagedError
-
-    def _measure(self, deletion: Version) -> None:
-        try:
-            if deletion.type == "directory":
-                self.store.measure(deletion)
-        except OSError as error:
-            log.warning("Cannot measure the deleted %r: %s", deletion.path, error)
-        self._changed.set()
+def pieces(version: Version, file: IO[bytes]) -> Iterator[bytes]:
+    """Reads a version's content from the start of the file that `History.open` returned."""
+    file.seek(0)
+    return unpack(file, version.blob) if version.blob else pieces_of(file)
 
 
-def _deletion(deletion_id: int, at_ms: int, path: str, status: os.stat_result) -> Version:
-    kind = trash.type_of(status)
-    size, stored = (0, 0) if kind == "directory" else (status.st_size, stored_bytes(status.st_size))
-    mode = stat.S_IMODE(status.st_mode)
-    return Version(deletion_id, at_ms, path, "deleted", status.st_mtime, size, mode, kind, stored=stored, deletion=deletion_id)
+def former_access(version: Version, file: IO[bytes]) -> Access:
+    if version.blob:
+        return decode(version.access) if version.access else Access(version.mode)
+    return recorded_access(os.fstat(file.fileno()), attributes_of(file.fileno()))

@@ -8,11 +8,13 @@ ID+PATH is a copy of a notebook that release 0.4.0 saved. It becomes the noteboo
 import errno
 import os
 import re
-import shutil
 from contextlib import suppress
 from urllib.parse import unquote
 
-from regent_jupyter.contents.atomic import staged_path
+from regent_jupyter.contents.access import record
+from regent_jupyter.contents.atomic import Previous
+from regent_jupyter.contents.staging import staged_path
+from regent_jupyter.contents.tree_copy import copy_entry
 
 from .version import Kind
 
@@ -26,8 +28,8 @@ class Incoming:
         # The file systems from which a link has failed, so that each entry is a copy.
         self.foreign_devices: set[int] = set()
 
-    def add(self, version_id: int, path: str, file: str) -> str:
-        """Returns the entry's location."""
+    def add(self, version_id: int, path: str, previous: Previous) -> bool:
+        """Links or copies a file into the folder. Returns whether it is a link."""
         prefix = os.path.join(self.folder, str(version_id))
         short_entry = f"{prefix}-"
         entry = short_entry + path.replace("%", "%25").replace("/", "%2F")
@@ -35,26 +37,21 @@ class Incoming:
             entry = short_entry
             os.symlink(path, f"{prefix}.path")
         try:
-            os.link(file, entry)
+            if previous.can_link:
+                os.link(previous.file, entry)
+                return True
         except OSError as error:
-            # The file may belong to another user or file system.
             if error.errno == errno.EXDEV:
-                self.foreign_devices.add(os.stat(file).st_dev)
-            copy_to(entry, file)
-        return entry
+                self.foreign_devices.add(previous.status.st_dev)
+        with staged_path(entry) as staged:
+            copy_entry(previous.file, staged, previous.status, record)
+            os.replace(staged, entry)
+        return False
 
     def entries(self) -> list[tuple[int, str]]:
         """Ids and locations, oldest first."""
         matches = map(NAME.match, os.listdir(self.folder))
         return sorted((int(match[1]), os.path.join(self.folder, match.string)) for match in matches if match)
-
-
-def copy_to(entry: str, file: str) -> None:
-    with staged_path(entry) as staged:
-        shutil.copy2(file, staged)
-        with open(staged, "rb") as copy:
-            os.fsync(copy.fileno())
-        os.replace(staged, entry)
 
 
 def kind_of(entry: str) -> Kind:

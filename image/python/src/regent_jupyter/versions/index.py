@@ -11,8 +11,9 @@ from collections.abc import Sequence
 from contextlib import suppress
 
 from regent_jupyter.contents.atomic import replacement_file
+from regent_jupyter.contents.trees import status_of
 
-from .files import is_full, status_of, unless_full
+from .files import is_full, unless_full
 from .version import Version
 
 SPARE_RECORDS = 1000

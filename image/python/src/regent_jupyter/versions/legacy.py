@@ -1,13 +1,12 @@
 """Jupyter's single checkpoint in .ipynb_checkpoints. Earlier releases wrote it, and a file that is too large for history still gets it."""
 
 import os
-import shutil
 import stat
 from contextlib import suppress
-from typing import IO
+
+from regent_jupyter.contents.trees import status_of
 
 from . import trash
-from .files import status_of
 from .version import Version, is_live_checkpoint
 
 FOLDER = ".ipynb_checkpoints"
@@ -33,11 +32,6 @@ def newest_checkpoint(oldest_first: list[Version]) -> Version | None:
         return None
     first, last = checkpoints[0], checkpoints[-1]
     return first if first.id == ID and first.modified_s != last.supersedes else last
-
-
-def copy_into(file: str, target: IO[bytes]) -> None:
-    with open(location(file), "rb") as source:
-        shutil.copyfileobj(source, target)
 
 
 def purge(top: str) -> None:

@@ -1,40 +1,43 @@
 """Jupyter's contents API with history."""
 
 import asyncio
-import filecmp
 import os
-import stat
 import time
 from collections.abc import Awaitable, Callable
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import suppress
+from contextlib import AbstractContextManager, suppress
 from contextvars import ContextVar, copy_context
 from dataclasses import dataclass
 from functools import partial
-from typing import Any, cast, override
+from typing import IO, Any, cast, override
 
 import nbformat
 from tornado.web import HTTPError
 from traitlets import default
 
 from regent_jupyter.container.settings import versions_bytes
-from regent_jupyter.contents.atomic import KeepPrevious, replacement_file
-from regent_jupyter.contents.manager import AtomicCheckpoints, AtomicContentsManager, Model, decode_file, move
+from regent_jupyter.contents.access import Access
+from regent_jupyter.contents.aside import restore_file
+from regent_jupyter.contents.atomic import KeepPrevious, Previous
+from regent_jupyter.contents.checkpoints import AtomicCheckpoints
+from regent_jupyter.contents.manager import AtomicContentsManager, Model, decode_file
+from regent_jupyter.contents.paths import mode_of
+from regent_jupyter.contents.tree_copy import move
+from regent_jupyter.contents.trees import creating_parents, status_of
 from regent_jupyter.contents.uploads import LAST, Upload
 
 from . import legacy
-from .aside import set_aside
 from .checkpoints import VersionCheckpoints
 from .errors import http_errors
-from .files import is_full, status_of
-from .history import History, is_kept
+from .files import is_full
+from .history import History, former_access, pieces
 from .interim import is_interim
 from .pairs import update_pair
-from .version import Version
+from .store import is_kept
+from .version import Version, is_within
 
 # A brick of GlusterFS notices free space within 5 s.
 ROOM_TIMEOUT_S, ROOM_RETRY_S = 6, 1
-os.umask(_UMASK := os.umask(0o022))
 
 
 @dataclass
@@ -45,7 +48,7 @@ class _Written:
     content: bytes | None = None
     # The file's own model. For a paired notebook, Jupytext answers with the time of the text file instead.
     model: Model | None = None
-    mode: int = 0o666 & ~_UMASK
+    access: Access | None = None
 
 
 _written: ContextVar[_Written | None] = ContextVar("written", default=None)
@@ -160,14 +163,14 @@ class VersionedContentsManager(AtomicContentsManager):
         self.emit(data={"action": "save", "path": target})
         return copy
 
-    def keep_replaced(self, path: str, replacement: str) -> str | None:
-        """Secures a file's content before a restore. Returns the path of a copy if it did not become a version. Blocks."""
-        path = self._relative(os_path := self._get_os_path(path))
-        if not _is_file(os_path):
-            return None
-        if (not self.is_excluded(path) and self.history.keep_now(path)) or filecmp.cmp(os_path, replacement, shallow=False):
-            return None
-        return set_aside(self.root_dir, path)
+    def restore_from(self, file: IO[bytes], version: Version, target: str) -> str | None:
+        """Writes an open version to `target`. Returns the path of a copy, if the history cannot hold the replaced content. Blocks."""
+        keep = (lambda: not self.is_excluded(target) and self.history.keep_now(target)) if target == version.path else None
+        # Like a file from the trash, it returns with its time, which make and Jupytext compare with that of other files.
+        modified_s = version.modified_s if version.is_deleted_outside else None
+        with self._creating_parents(version, target):
+            access = None if mode_of(self._get_os_path(target)) else former_access(version, file)
+            return restore_file(self.root_dir, target, pieces(version, file), keep, access, modified_s)
 
     async def purge_history(self, path: str) -> None:
         """Removes every version and deleted copy of a file, or of a folder and everything below it."""
@@ -184,14 +187,19 @@ class VersionedContentsManager(AtomicContentsManager):
 
     @override
     def _keep_previous(self, os_path: str) -> KeepPrevious:
-        keep, written = self.history.keep_previous(self._relative(os_path)), _written.get()
+        written = _written.get()
 
-        def keep_with_mode(file: str, status: os.stat_result, is_in_place: bool) -> bool:
+        def keep(previous: Previous) -> bool:
             if written and written.os_path == os_path:
-                written.mode = stat.S_IMODE(status.st_mode)
-            return keep(file, status, is_in_place)
+                written.access = previous.access
+            return self.history.keep_previous(self._relative(os_path), previous)
 
-        return keep_with_mode
+        return keep
+
+    @override
+    async def _copy_file(self, source: str, target: str, size: int, is_new: bool) -> None:
+        await self.with_room(target, partial(super()._copy_file, source, target, size, is_new), lambda: size)
+        await self.in_history_thread(self.history.keep_saved, self._relative(target))
 
     @override
     async def _save_notebook(self, os_path: str, nb: Any, capture_validation_error: dict[str, Any] | None = None) -> None:
@@ -217,63 +225,51 @@ class VersionedContentsManager(AtomicContentsManager):
                 with suppress(HTTPError):
                     content = decode_file(model)
             # A subclass may have written something else.
-            content = content if content is not None and len(content) == saved["size"] else None
-            self.history.keep_saved(path, content, saved["last_modified"].timestamp(), written.mode, is_notebook)
+            known = (content, saved["last_modified"].timestamp()) if content is not None and len(content) == saved["size"] else None
+            self.history.keep_saved(path, known, written.access, is_notebook)
 
         await asyncio.to_thread(keep)
 
     @override
     async def _discard(self, os_path: str) -> None:
-        if not (versions_bytes() and await self.in_history_thread(self.history.delete, self._relative(os_path))):
+        if not (versions_bytes() and await self.in_history_thread(self.history.deleted.delete, self._relative(os_path))):
             await super()._discard(os_path)
 
     @override
     async def _move(self, source: str, target: str) -> None:
         if not versions_bytes():
             return await super()._move(source, target)
-
-        def move_unless_taken() -> None:
-            # The name may have been taken during the wait for the store.
-            if status_of(target) and os.path.exists(target) and not os.path.samefile(source, target):
-                raise HTTPError(409, f"File already exists: {self._relative(target)}")
-            move(source, target)
-
-        await self.in_history_thread(self.history.rename, self._relative(source), self._relative(target), move_unless_taken)
+        await self.in_history_thread(self.history.rename, self._relative(source), self._relative(target), partial(move, source, target))
 
     def _relative(self, os_path: str) -> str:
         relative = os.path.relpath(os_path, self.root_dir)
         return "" if relative == "." else relative
 
+    def _creating_parents(self, version: Version, target: str) -> AbstractContextManager[None]:
+        """Creates the target's missing folders. Those in which the version was get their former access."""
+
+        def access_for(folder: str) -> Access | None:
+            return self.history.deleted.folder_access(folder) if is_within(version.path, self._relative(folder)) else None
+
+        return creating_parents(self._get_os_path(target), access_for)
+
     async def _move_back(self, version: Version, target: str) -> bool:
-        await self.in_history_thread(partial(os.makedirs, os.path.dirname(self._get_os_path(target)), exist_ok=True))
-        return await self.in_history_thread(self.history.move_back, version, target)
+        def move_back() -> None:
+            with self._creating_parents(version, target):
+                self.history.deleted.move_back(version, target)
+
+        if can_move := await self.in_history_thread(self.history.deleted.can_move_back, version, target):
+            await self.in_history_thread(move_back)
+        return can_move
 
     async def _write_version(self, version: Version, target: str) -> str | None:
-        """Returns what `keep_replaced` does."""
-        os_path, copy = self._get_os_path(target), None
-        # Making room may remove the version, so it is read first. Jupyter's own checkpoint can be larger than memory.
-        content = None if version.id == legacy.ID else await self.in_history_thread(self.history.read, version)
-        await self.in_history_thread(partial(os.makedirs, os.path.dirname(os_path), exist_ok=True))
-        mode = None if await self.in_history_thread(status_of, os_path) else version.mode
-
-        async def write() -> None:
-            nonlocal copy
-            with replacement_file(os_path, mode=mode, keep=self._keep_previous(os_path)) as file:
-                if content is None:
-                    await self.in_history_thread(legacy.copy_into, self._get_os_path(version.path), file)
-                else:
-                    await self.in_history_thread(file.write, content)
-                await self.in_history_thread(file.flush)
-                # Like a file from the trash, it returns with its time, which make and Jupytext compare with that of other files.
-                if version.is_deleted_outside:
-                    await self.in_history_thread(os.utime, file.fileno(), (time.time(), version.modified_s))
-                # This comes last, and again in each attempt, because making room may also remove the replaced content.
-                copy = copy or await self.in_history_thread(self.keep_replaced, target, file.name)
-
-        await self.with_room(os_path, write, lambda: version.size)
+        # Making room may remove the version, so it is opened first.
+        with await self.in_history_thread(self.history.open, version) as file:
+            write = partial(self.in_history_thread, self.restore_from, file, version, target)
+            copy = await self.with_room(self._get_os_path(target), write, lambda: version.size)
         # Otherwise the file's newest version would be the content that was just replaced.
-        if target == version.path and is_kept((status := await self.in_history_thread(os.stat, os_path)).st_size):
-            await self.in_history_thread(self.history.keep_saved, target, content, status.st_mtime, stat.S_IMODE(status.st_mode), False)
+        if target == version.path:
+            await self.in_history_thread(self.history.keep_saved, target)
         return copy
 
     async def _save_notebook_model(self, model: Model, path: str) -> Model:
@@ -296,12 +292,7 @@ class VersionedContentsManager(AtomicContentsManager):
             raise
         except Exception as error:
             raise HTTPError(500, f"Cannot save {path}: {error}") from error
-        saved = await self.get(path, content=False)
-        if message := self.validate_notebook_model(model, invalid).get("message"):
-            saved["message"] = message
-        self.run_post_save_hooks(model=saved, os_path=os_path)
-        self.emit(data={"action": "save", "path": path})
-        return saved
+        return await self._announce_save(path, self.validate_notebook_model(model, invalid).get("message"))
 
     async def with_room[T](self, target: str, write: Callable[[], Awaitable[T]], size: Callable[[], int | None]) -> T:
         """On a full share, gives up as much history as the write should need, and then all of it."""
@@ -335,14 +326,6 @@ def _serialized(notebook: Any, invalid: dict[str, Any] | None) -> bytes:
     # CPython extends an unshared string in place, which spares a large notebook one copy.
     text += "\n"
     return text.encode()
-
-
-def _is_file(os_path: str) -> bool:
-    """os.path.isfile() would take a failure of the share for "nothing to keep"."""
-    try:
-        return stat.S_ISREG(os.stat(os_path).st_mode)
-    except FileNotFoundError:
-        return False
 
 
 def _needed_bytes(model: Model, os_path: str) -> int | None:

@@ -6,15 +6,17 @@ of lookups on the share. There are no commits or packs, so removing a version fr
 import hashlib
 import os
 import zlib
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from contextlib import suppress
 from pathlib import Path
+from typing import IO
 
 from regent_jupyter.contents.atomic import replacement_file
+from regent_jupyter.contents.stream import PIECE_BYTES, Content, busy_error
+from regent_jupyter.contents.trees import status_of
 
-from .files import status_of, stored_bytes
+from .files import stored_bytes
 
-STEP_BYTES = 1 << 20
 # No ref reaches the blobs, so `git gc` would remove them if they were not precious.
 CONFIG = "[core]\nrepositoryformatversion = 1\nbare = true\n[extensions]\nobjectformat = sha256\npreciousObjects = true\n"
 
@@ -38,41 +40,53 @@ class Objects:
                 with replacement_file(path, "ascii") as file:
                     file.write(text)
 
-    def write(self, content: bytes) -> tuple[str, int]:
-        """Returns the blob's name and its size on the share."""
-        digest = hashlib.sha256(header := _header(len(content)))
-        digest.update(content)
-        path = self._path(blob := digest.hexdigest())
+    def write(self, content: Content) -> tuple[str, int]:
+        """Stores content, and returns the blob's name and its size on the share."""
+        digest = hashlib.sha256(header := _header(content.size))
+        for piece in content:
+            digest.update(piece)
+        path = self.path(blob := digest.hexdigest())
         if status := status_of(str(path)):
             return blob, stored_bytes(status.st_size)
         path.parent.mkdir(parents=True, exist_ok=True)
         compressor = zlib.compressobj(zlib.Z_BEST_SPEED)
         with replacement_file(str(path)) as file:
             file.write(compressor.compress(header))
-            for start in range(0, len(content), STEP_BYTES):
+            digest = hashlib.sha256(header)
+            for piece in content:
                 self._pause()
-                file.write(compressor.compress(memoryview(content)[start : start + STEP_BYTES]))
+                digest.update(piece)
+                file.write(compressor.compress(piece))
+            if digest.hexdigest() != blob:
+                raise busy_error()
             file.write(compressor.flush())
             return blob, stored_bytes(file.tell())
 
-    def read(self, blob: str) -> bytes:
-        with suppress(FileNotFoundError, zlib.error):
-            data = zlib.decompress(self._path(blob).read_bytes())
-            if hashlib.sha256(data).hexdigest() == blob:
-                return data.partition(b"\0")[2]
-        raise DamagedError
-
     def remove(self, blob: str) -> None:
-        self._path(blob).unlink(missing_ok=True)
+        self.path(blob).unlink(missing_ok=True)
 
     def has(self, blob: str) -> bool:
-        return status_of(str(self._path(blob))) is not None
+        return status_of(str(self.path(blob))) is not None
 
     def names(self) -> set[str]:
         return {prefix + rest for prefix in os.listdir(self._folder) if len(prefix) == 2 for rest in os.listdir(self._folder / prefix)}
 
-    def _path(self, blob: str) -> Path:
+    def path(self, blob: str) -> Path:
         return self._folder / blob[:2] / blob[2:]
+
+
+def unpack(file: IO[bytes], blob: str) -> Iterator[bytes]:
+    """Yields the content of an open blob. Raises DamagedError, possibly after the last piece."""
+    decompressor = zlib.decompressobj()
+    digest = hashlib.sha256()
+    is_first = True
+    with suppress(zlib.error):
+        while not decompressor.eof and (data := decompressor.unconsumed_tail or file.read(PIECE_BYTES)):
+            digest.update(piece := decompressor.decompress(data, PIECE_BYTES))
+            yield piece.partition(b"\0")[2] if is_first else piece
+            is_first = False
+    if digest.hexdigest() != blob:
+        raise DamagedError
 
 
 def name_of_file(path: str) -> str:

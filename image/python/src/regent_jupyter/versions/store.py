@@ -6,22 +6,25 @@ Walks of the trash can take minutes, so they run without the lock.
 import errno
 import logging
 import os
-import stat
 import sys
 import threading
 from collections.abc import Generator, Iterable, Iterator, Sequence
 from contextlib import contextmanager, suppress
 
 from regent_jupyter.container import settings
-from regent_jupyter.contents.atomic import RETAIN_S, staged_bytes
+from regent_jupyter.contents.access import attributes_of, recorded_access
+from regent_jupyter.contents.staging import RETAIN_S, staged_bytes
+from regent_jupyter.contents.stream import Content
+from regent_jupyter.contents.trees import status_of
 
 from . import copies, incoming, legacy, outside, retention, trash
 from .batch import Batch
-from .files import status_of, unless_full
+from .files import unless_full
 from .ids import Ids, time_of_id
 from .index import Index, read_last_id
 from .objects import Objects
 from .pace import Saves
+from .transit import Transit
 from .version import Kind, Version, is_live_checkpoint, is_within, moved, now_ms
 
 FOLDER = "/shared/.jupyter/versions"
@@ -41,7 +44,7 @@ class Store:
         self.incoming = incoming.Incoming(f"{FOLDER}/incoming")
         self.saves = Saves()
         self.objects = Objects(FOLDER, self.saves.pause)
-        self.trash = trash.Trash(f"{FOLDER}/trash")
+        self.trash = trash.Trash(f"{FOLDER}/trash", Transit(f"{FOLDER}/transit", root))
         self.ids = Ids(self._find_last_id)
         self._lock = threading.Lock()
         self._index: Index | None = None
@@ -77,10 +80,10 @@ class Store:
         """Stores a file's content. The caller holds the index, and adds the result to it."""
         with open(file, "rb") as source:
             status = os.fstat(source.fileno())
-            content = source.read(min(status.st_size, retention.MAX_FILE_BYTES))
-        blob, stored = self.objects.write(content)
-        mode = stat.S_IMODE(status.st_mode)
-        return Version(version_id, time_of_id(version_id), path, kind, status.st_mtime, len(content), mode, blob=blob, stored=stored)
+            access = recorded_access(status, attributes_of(source.fileno()))
+            blob, stored = self.objects.write(content := Content(source, min(status.st_size, retention.MAX_FILE_BYTES)))
+        version = Version(version_id, time_of_id(version_id), path, kind, status.st_mtime, content.size, access.mode)
+        return version._replace(blob=blob, stored=stored, access=access.encode())
 
     def drop(self, index: Index, versions: Sequence[Version]) -> list[str]:
         """Returns the locations in the trash, which the caller removes after it has released the index."""
@@ -151,10 +154,10 @@ class Store:
         _remove_all(locations)
         return has_freed
 
-    def measure(self, deletion: Version) -> None:
-        """Applies the size limits to a deleted file or folder."""
+    def measure(self, deletion: Version, room: int = sys.maxsize) -> None:
+        """Applies the size limits to a deleted file or folder, and makes it fit into `room` bytes."""
         try:
-            trimmed = self.trash.trim(deletion, _limit_bytes())
+            trimmed = self.trash.trim(deletion, min(_limit_bytes(), 2 * room))
         except FileNotFoundError:
             # It was restored or purged meanwhile.
             return
@@ -280,9 +283,8 @@ class Store:
                 continue
             self.saves.pause()
             blob, stored = self.objects.write(content)
-            at_ms, size = time_of_id(copy.id), len(content)
-            version = Version(copy.id, at_ms, copy.path, "save", copy.modified_s, size, copy.mode, blob=blob, stored=stored)
-            version = version._replace(author=copy.author)
+            version = Version(copy.id, time_of_id(copy.id), copy.path, "save", copy.modified_s, content.size, copy.mode)
+            version = version._replace(blob=blob, stored=stored, author=copy.author, access=copy.access)
             yield version._replace(is_last_save=True)
             if copy.checkpoint_id:
                 yield version._replace(id=copy.checkpoint_id, kind="checkpoint")
@@ -301,7 +303,7 @@ def _unless_unreadable(location: str) -> Generator[None]:
     try:
         yield
     except OSError as error:
-        if error.errno not in (errno.EIO, errno.ESTALE):
+        if error.errno not in (errno.EIO, errno.ESTALE, errno.EBUSY):
             raise
         log.warning("Cannot store %r yet: %s", location, error)
 
@@ -321,6 +323,10 @@ def undelete(index: Index, deletion_id: int, path: str, target: str) -> None:
     versions = [version for version in index.versions.values() if version.deletion == deletion_id and is_within(version.path, path)]
     restored = [moved(version, path, target)._replace(deletion=0) for version in versions if version.blob]
     index.record(restored, [version.id for version in versions if not version.blob])
+
+
+def is_kept(size: int) -> bool:
+    return (limit := settings.versions_bytes()) > 0 and size <= retention.max_file_bytes(limit)
 
 
 def spare_bytes() -> int:

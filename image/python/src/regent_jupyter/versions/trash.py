@@ -4,12 +4,12 @@ import os
 import stat
 from collections.abc import Generator
 from contextlib import contextmanager, suppress
-from typing import NamedTuple
 
-from regent_jupyter.contents.manager import remove_tree
+from regent_jupyter.contents.trees import remove_tree, status_of, unlock, walk
 
 from . import retention
-from .files import BLOCK_BYTES, status_of, stored_bytes
+from .files import BLOCK_BYTES, stored_bytes
+from .transit import Transit
 from .version import FileType, Version
 
 
@@ -17,17 +17,25 @@ def type_of(status: os.stat_result) -> FileType:
     return "file" if stat.S_ISREG(status.st_mode) else "directory" if stat.S_ISDIR(status.st_mode) else "other"
 
 
-class Trash:
-    def __init__(self, folder: str) -> None:
-        self.folder = folder
+def ids_in(folder: str) -> set[int]:
+    with suppress(FileNotFoundError):
+        return {int(name) for name in os.listdir(folder) if name.isdecimal()}
+    return set()
 
-    def location(self, deletion_id: int) -> str:
+
+class Trash:
+    def __init__(self, folder: str, transit: Transit) -> None:
+        self.folder = folder
+        self.transit = transit
+
+    def on_share(self, deletion_id: int) -> str:
         return os.path.join(self.folder, str(deletion_id))
 
+    def location(self, deletion_id: int) -> str:
+        return self.transit.location(deletion_id) or self.on_share(deletion_id)
+
     def ids(self) -> set[int]:
-        with suppress(FileNotFoundError):
-            return {int(name) for name in os.listdir(self.folder) if name.isdecimal()}
-        return set()
+        return set(filter(self.transit.location, ids_in(self.transit.folder))) | ids_in(self.folder)
 
     def find(self, deletion: Version, path: str) -> tuple[str, os.stat_result] | None:
         """Locates a path within a deletion. Follows no link, because it could lead to a file that was not deleted."""
@@ -44,42 +52,26 @@ class Trash:
         if deletion.type != "directory":
             size = os.lstat(location).st_size
             return deletion._replace(size=size, stored=stored_bytes(size)) if size <= max_file else None
-        folder_count, files = _walk(location)
-        # What was written after the deletion goes before what the user deleted.
-        files.sort(key=lambda file: (file.size > max_file, file.modified_ms > deletion.at_ms, file.size))
-        stored = folder_count * BLOCK_BYTES + sum(stored_bytes(file.size) for file in files)
+        files: list[tuple[bool, bool, int, str]] = []
+        stored = 0
+        for path, status in walk(location):
+            unlock(path, status, stat.S_IRUSR | stat.S_IXUSR)
+            stored += space_of(status)
+            if not stat.S_ISDIR(status.st_mode):
+                # What was written after the deletion goes before what the user deleted.
+                files.append((status.st_size > max_file, status.st_mtime_ns // 10**6 > deletion.at_ms, status.st_size, path))
+        files.sort()
         omitted = deletion.omitted
-        while files and (files[-1].size > max_file or stored > retention.max_folder_bytes(limit)):
-            file = files.pop()
-            remove(file.location)
-            stored -= stored_bytes(file.size)
+        while files and (files[-1][0] or stored > retention.max_folder_bytes(limit)):
+            *_, size, path = files.pop()
+            remove(path)
+            stored -= stored_bytes(size)
             omitted += 1
-        return deletion._replace(size=sum(file.size for file in files), stored=stored, omitted=omitted)
+        return deletion._replace(size=sum(size for *_, size, _ in files), stored=stored, omitted=omitted)
 
 
-class _File(NamedTuple):
-    location: str
-    size: int
-    modified_ms: int
-
-
-def _walk(top: str) -> tuple[int, list[_File]]:
-    """The number of folders, and the files. A process that still works there may remove either meanwhile."""
-    files: list[_File] = []
-    folders = [top]
-    for folder in folders:
-        with suppress(FileNotFoundError):
-            if not os.access(folder, os.R_OK | os.X_OK):
-                os.chmod(folder, 0o700)
-            with os.scandir(folder) as entries:
-                for entry in entries:
-                    if entry.is_dir(follow_symlinks=False):
-                        folders.append(entry.path)
-                        continue
-                    with suppress(FileNotFoundError):
-                        status = entry.stat(follow_symlinks=False)
-                        files.append(_File(entry.path, status.st_size, status.st_mtime_ns // 10**6))
-    return len(folders), files
+def space_of(status: os.stat_result) -> int:
+    return BLOCK_BYTES if stat.S_ISDIR(status.st_mode) else stored_bytes(status.st_size)
 
 
 def remove(location: str) -> None:

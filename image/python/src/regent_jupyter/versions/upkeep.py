@@ -2,10 +2,11 @@
 
 import threading
 import time
+from collections.abc import Callable
 
-from regent_jupyter.contents.atomic import RETAIN_S
+from regent_jupyter.contents.staging import RETAIN_S
+from regent_jupyter.contents.trees import status_of
 
-from .files import status_of
 from .store import FOLDER, Store, log
 
 INTERVAL_S = 30
@@ -15,11 +16,11 @@ REPAIR_INTERVAL_S = 3600
 WALK_PAUSE_FACTOR = 50
 
 
-def start(store: Store, changed: threading.Event) -> None:
-    threading.Thread(target=_run, args=(store, changed), daemon=True).start()
+def start(store: Store, changed: threading.Event, settle_deletions: Callable[[], object]) -> None:
+    threading.Thread(target=_run, args=(store, changed, settle_deletions), daemon=True).start()
 
 
-def _run(store: Store, changed: threading.Event) -> None:
+def _run(store: Store, changed: threading.Event, settle_deletions: Callable[[], object]) -> None:
     # Leaves the share to the requests that waited for a failover.
     repair_at = measure_at = time.monotonic() + INTERVAL_S
     while True:
@@ -31,6 +32,7 @@ def _run(store: Store, changed: threading.Event) -> None:
             time.sleep(RETAIN_S)
         try:
             if status_of(FOLDER):
+                settle_deletions()
                 store.saves.give_way()
                 if (start := time.monotonic()) >= measure_at:
                     store.measure_trash()

@@ -31,6 +31,8 @@ class Version(NamedTuple):
     is_last_save: bool = False
     # With logins, who saved this content, made the checkpoint or deleted the file. Empty if that is unknown.
     author: str = ""
+    # For a blob, the encoded `Access` of its file. Releases before 0.6.0 recorded only `mode`.
+    access: str = ""
 
     @property
     def is_deleted_outside(self) -> bool:

@@ -1,0 +1,63 @@
+"""
+Deletions on another file system than the trash, such as `notebook-dir`. One rename hides the file or folder on its own disk, where it
+counts as part of the trash until it has been copied there. The next server continues after a crash.
+
+    transit/ID                     in the store: a link to FOLDER, relative to Jupyter's root
+    FOLDER/.~deleted-ID/content    the deleted file or folder
+    FOLDER/.~deleted-ID/copied     the same, once the trash has it and its removal has begun
+"""
+
+import os
+from contextlib import AbstractContextManager, suppress
+from pathlib import Path
+
+from regent_jupyter.contents.access import record
+from regent_jupyter.contents.tree_copy import TreeCopy
+from regent_jupyter.contents.trees import remove_tree, status_of
+
+
+class Transit:
+    def __init__(self, folder: str, root: str) -> None:
+        self.folder = folder
+        self._root = root
+        self.copies: dict[int, TreeCopy] = {}
+
+    def prepare(self, deletion_id: int, path: str) -> str:
+        """Returns the name that hides `path`. It is as near to the root as possible, because the folders between may be renamed."""
+        device = os.lstat(os.path.join(self._root, path)).st_dev
+        parents = [os.path.realpath(Path(self._root, each), strict=True) for each in reversed(Path(path).parents)]
+        folder = next((each for each in parents if os.stat(each).st_dev == device and os.access(each, os.W_OK)), parents[-1])
+        os.makedirs(self.folder, mode=0o700, exist_ok=True)
+        os.symlink(os.path.relpath(folder, os.path.realpath(self._root, strict=True)), f"{self.folder}/{deletion_id}")
+        os.mkdir(hidden := self._hidden(deletion_id), 0o700)
+        Path(hidden, ".gitignore").write_text("*\n")
+        return f"{hidden}/content"
+
+    def location(self, deletion_id: int) -> str | None:
+        """Returns where a deletion is, unless the trash has it."""
+        with suppress(FileNotFoundError):
+            return content if status_of(content := f"{self._hidden(deletion_id)}/content") else None
+
+    def advance(self, deletion_id: int, target: str, lock: AbstractContextManager[object]) -> bool:
+        """Copies a deletion to `target`, and removes the original. Returns False if a program has written there meanwhile."""
+        content, copied = (f"{self._hidden(deletion_id)}/{name}" for name in ("content", "copied"))
+        copy = self.copies.setdefault(deletion_id, TreeCopy(target, record))
+        if status_of(content):
+            copy.update(content)
+            with lock:
+                if not copy.is_current(content):
+                    return False
+                os.rename(content, copied)
+        elif status_of(copied):
+            copy.update(copied)
+        copy.remove_originals(copied)
+        return not status_of(copied)
+
+    def end(self, deletion_id: int) -> None:
+        with suppress(FileNotFoundError):
+            remove_tree(self._hidden(deletion_id))
+        os.unlink(f"{self.folder}/{deletion_id}")
+        self.copies.pop(deletion_id, None)
+
+    def _hidden(self, deletion_id: int) -> str:
+        return os.path.join(self._root, os.readlink(f"{self.folder}/{deletion_id}"), f".~deleted-{deletion_id}")
