@@ -51,3 +51,9 @@ export const restore = ({ path, id }: Version, to: string): Promise<{ replacedCo
 
 export const purgeVersion = ({ path, id }: Version): Promise<unknown> => call('DELETE', 'versions', { path, id });
 export const purgeHistory = (path: string): Promise<unknown> => call('DELETE', 'versions', { path });
+
+/** Asks whether all of these files and folders could be restored after a deletion. Rejects after 3 s, because a user is waiting. */
+export async function isRestorable(paths: readonly string[]): Promise<boolean> {
+  const init = { method: 'POST', body: JSON.stringify({ paths }), signal: AbortSignal.timeout(3000) };
+  return (await request<{ isRestorable: boolean }>('api/regent/versions/restorable', init)).isRestorable;
+}

@@ -7,6 +7,7 @@ import { IMainMenu } from '@jupyterlab/mainmenu';
 import { historyIcon } from '@jupyterlab/ui-components';
 import { Restorer } from './actions.ts';
 import { listOnlyCheckpoints, reportReplacedCopies, sendUploadSizes } from './contents.ts';
+import { explainDeletions } from './delete-dialog.ts';
 import { VersionsPanel } from './panel.ts';
 import './style.css';
 
@@ -19,6 +20,7 @@ function activate(
   palette: ICommandPalette | null,
   menu: IMainMenu | null,
 ): void {
+  explainDeletions();
   listOnlyCheckpoints(app.serviceManager.contents);
   reportReplacedCopies(app.serviceManager.events);
   sendUploadSizes(app.serviceManager.contents, browser.model);

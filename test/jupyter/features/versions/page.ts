@@ -82,6 +82,7 @@ export function pageCases(current: () => Server): void {
 
     await file('data').click({ button: 'right' });
     await page.locator('.lm-Menu [data-command="filebrowser:delete"]').click();
+    await page.locator('.jp-Dialog').getByText('You can restore it').waitFor();
     await accept();
     await file('data').waitFor({ state: 'detached' });
     await file('sales.ipynb').click({ button: 'right' });
