@@ -130,9 +130,14 @@ class Comparison(ExitStack):
     def restore(self, version, target, fault=None):
         with privileged():
             content = self.ours.history.read(version) if version.type == "file" else None
+        is_free = not os.path.lexists(target) and os.access(os.path.join(self.root, os.path.dirname(target), ""), os.W_OK)
+        is_writable = content is not None and target == version.path and os.path.isfile(target) and os.access(target, os.R_OK | os.W_OK)
+        # A deletion that was moved to the trash may be one that this user cannot read.
+        must_succeed = version.blob and (is_free or is_writable) and not fault
         status, steps = self.apply(
             Operation("restore", target, lambda ours: ours.restore_version(version.path, str(version.id), target)), fault
         )
+        assert not (must_succeed and status), f"the restore was refused with {status}"
         if status is None and content is not None:
             with privileged():
                 assert Path(target).read_bytes() in (content, *self._foreign)
@@ -260,10 +265,12 @@ class Comparison(ExitStack):
             with privileged():
                 history = self.ours.history
                 kept = {history.read(each) for path in self._paths for each in history.versions(path, False) if each.type == "file"}
-            assert [path for path, content in missing.items() if content not in kept] == [], f"{operation.kind} has lost content"
+            lost = {path: len(content) for path, content in missing.items() if content not in kept}
+            assert not lost, f"{operation.kind} has lost the content of {lost}"
 
     def _check_like_stock(self, operation, status, expected, after, links):
         assert (status is None) == (expected is None), f"Regent answers {status}, and Jupyter {expected}"
+        assert status != 500 or expected == 500, f"Jupyter answers {expected}"
         if status is None:
             # Other hard links to a saved file may keep the old content.
             ignored = dict.fromkeys(links if operation.kind in ("save", "upload") else ())

@@ -1,11 +1,12 @@
 """
 Random file operations, checked by `support.comparison`. Only root can vary owners and groups.
 
-    REGENT_TEST_SEED=7 REGENT_TEST_EXAMPLES=2000 REGENT_TEST_SHRINK=1 npm run pytest -- -k random_operations
+    REGENT_TEST_SEED=7 REGENT_TEST_EXAMPLES=500 REGENT_TEST_SHRINK=1 npm run pytest -- -k random_operations
 """
 
 import itertools
 import os
+import shutil
 from contextlib import suppress
 from pathlib import Path
 
@@ -23,12 +24,14 @@ FILES = ("a", "d/b", "d/e/c", "d/n.ipynb")
 files = st.sampled_from([*FILES, "link", "d/new"])
 folders = st.sampled_from(["", *FOLDERS])
 paths = st.sampled_from(FOLDERS) | files
-sizes = st.sampled_from([20, MAX_KEPT + 1, MAX_KEPT, MAX_SMALL + 1, MAX_SMALL, 0])
+sizes = st.sampled_from([MAX_KEPT + 1, MAX_KEPT]) | st.sampled_from([20, MAX_SMALL + 1, MAX_SMALL, 0])
 owners = st.sampled_from([ME, ME, COLLEAGUE])
-groups = st.sampled_from([MY_GROUP, OTHER_TEAM, TEAM])
+groups = st.sampled_from([OTHER_TEAM, TEAM, MY_GROUP])
 file_access = st.tuples(st.sampled_from([0o664, 0o644, 0o640, 0o600, 0o666, 0o444, 0o775]), owners, groups, st.sampled_from([None, 6, 0]))
 folder_access = st.tuples(st.sampled_from([0o775, 0o777, 0o2775, 0o700, 0o555, 0o1777]), owners, groups, st.sampled_from([None, 7]))
-faults = st.none() | st.builds(Fault, st.sampled_from(["writer", "error", "crash"]), st.sampled_from(range(40)))
+# Most operations have fewer than 15 steps.
+steps = st.sampled_from([*range(15), *range(45)])
+faults = st.none() | st.builds(Fault, st.just("writer"), steps) | st.builds(Fault, st.sampled_from(["error", "crash"]), steps)
 on_both_disks = pytest.mark.parametrize("is_notebook_dir", [False, True], ids=["share", "notebook-dir"])
 
 
@@ -54,14 +57,15 @@ class FileOperations(RuleBasedStateMachine):
     @rule(path=files, size=sizes, access=file_access)
     def write_outside(self, path, size, access):
         with privileged(), suppress(OSError):
+            Path(path).parent.mkdir(parents=True, exist_ok=True)
             if not (path.endswith(".ipynb") and os.path.isfile(path)):
                 Path(path).write_bytes(self.world.new_content(size))
             set_access(path, *access)
 
-    @rule(path=files)
+    @rule(path=paths)
     def remove_outside(self, path):
-        with suppress(OSError):
-            os.unlink(path)
+        with privileged(), suppress(OSError):
+            (shutil.rmtree if os.path.isdir(path) and not os.path.islink(path) else os.unlink)(path)
 
     @rule(target_path=st.sampled_from([*FILES, "d/new", "d/e"]), make=st.sampled_from([os.symlink, os.link]))
     def link_outside(self, target_path, make):
@@ -99,11 +103,29 @@ class FileOperations(RuleBasedStateMachine):
         if versions := self.world.versions(path):
             self.world.restore(versions[position % len(versions)], new_path or path, fault)
 
+    # Most sequences of the rules above soon have nothing left to work on, so these two create their own files.
+
+    @rule(path=files, size=sizes, access=file_access, fault=faults)
+    def save_overwrite_and_restore(self, path, size, access, fault):
+        self.write_outside(path, 20, (0o644,))
+        self.save_or_upload(comparison.save, path, 20, None)
+        for version in self.world.versions(path)[-1:]:
+            # A restore keeps what it replaces in the history, or beside the file.
+            for each in sorted({size, MAX_KEPT + 1}):
+                self.write_outside(path, each, access)
+                self.world.restore(version, path, fault if each == size else None)
+
+    @rule(folder=st.sampled_from([*FOLDERS, "f", "g"]), size=sizes, access=file_access, fault=faults, undo_fault=faults)
+    def fill_delete_and_undelete(self, folder, size, access, fault, undo_fault):
+        self.write_outside(f"{folder}/new", size, access)
+        self.delete(folder, fault, True, undo_fault)
+
 
 @on_both_disks
 def test_random_operations_match_stock_jupyter_and_lose_neither_content_nor_access(is_notebook_dir):
-    examples = int(os.environ.get("REGENT_TEST_EXAMPLES", "40"))
-    limits = settings(max_examples=examples, stateful_step_count=20, deadline=None, database=None, suppress_health_check=list(HealthCheck))
+    # In longer runs, Hypothesis spends most examples on small variations of earlier ones.
+    examples = int(os.environ.get("REGENT_TEST_EXAMPLES", "10"))
+    limits = settings(max_examples=examples, stateful_step_count=50, deadline=None, database=None, suppress_health_check=list(HealthCheck))
     # Shrinking a failure takes minutes.
     limits = settings(
         limits, phases=[Phase.generate, *([Phase.shrink] if "REGENT_TEST_SHRINK" in os.environ else [])], report_multiple_bugs=False
@@ -139,7 +161,7 @@ def test_a_fault_at_every_step_loses_nothing(scenario, kind, group, is_notebook_
             for path, size in (("d/a", MAX_KEPT), ("d/large", MAX_KEPT + 1)):
                 Path(path).write_bytes(world.new_content(size))
                 set_access(path, 0o660, gid=group)
-            status, steps = SCENARIOS[scenario](world, Fault(kind, step))
-        if step >= steps:
-            assert (status, steps > 0) == (None, True)
+            status, count = SCENARIOS[scenario](world, Fault(kind, step))
+        if step >= count:
+            assert (status, count > 0) == (None, True)
             break
