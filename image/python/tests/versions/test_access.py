@@ -3,13 +3,15 @@
 import errno
 import os
 from pathlib import Path
-from unittest.mock import DEFAULT, patch
+from unittest.mock import patch
 
 import pytest
 from support import comparison
 from support.comparison import MAX_KEPT, Comparison
 from support.file_trees import ACL, COLLEAGUE, ME, OTHER_TEAM, TEAM, describe, set_access, who_may_use
 from support.share import sh
+from support.steps import at_each_step
+from support.versions import refused
 
 from regent_jupyter.contents import access
 
@@ -72,9 +74,35 @@ def test_a_link_cannot_be_renamed_over_its_own_target(world):
     assert world.apply(comparison.rename("d/link", "d/a"))[0] == 409
 
 
-def test_a_write_in_place_that_fails_is_undone(world):
+@pytest.mark.parametrize("call", ["write", "ftruncate", "fsync"])
+def test_a_write_in_place_that_fails_is_undone(world, call):
     os.chmod("d", 0o555)
     before = describe(world.root)
-    with patch("os.ftruncate", wraps=os.ftruncate, side_effect=[OSError(errno.EFBIG, ""), DEFAULT]):
-        assert world.apply(comparison.save("d/a", b"much longer"), comparison.Fault("error", -1))[0] == 500
+    errors = [OSError(errno.EFBIG, "injected")]
+
+    def fail_once(_, name, args):
+        if name == call and errors and os.path.samestat(os.fstat(args[0]), os.stat("d/a")):
+            raise errors.pop()
+
+    with at_each_step(fail_once), refused(500):
+        world.wait(world.ours.write("d/a", b"much longer"))
     assert describe(world.root) == before
+
+
+@pytest.mark.parametrize("target", ["d", "e"])
+def test_a_folder_that_another_program_removed_returns_private_whatever_its_name(world, target):
+    os.chmod("d", 0o777)
+    world.apply(comparison.delete("d"))
+    os.mkdir("d", 0o700)
+    world.apply(comparison.save("d/b", b"private"))
+    sh("rm -r d")
+    world.restore(world.versions("d")[-1], target)
+    assert sh(f"stat -c %a {target}; cat {target}/b") == b"700\nprivate"
+
+
+def test_a_folder_with_a_locked_subfolder_is_deleted_and_its_files_return_one_by_one(world):
+    sh("mkdir d/e; printf 1 > d/e/a; printf 2 > d/e/b; chmod 0 d/e")
+    world.wait(world.ours.delete("d"))
+    for path in ("d/e/a", "d/e/b"):
+        world.wait(world.ours.restore(path))
+    assert sh("cat d/e/*") == b"12"

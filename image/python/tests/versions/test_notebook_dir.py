@@ -1,5 +1,6 @@
 """Jupyter's root on another file system than the history, as with `notebook-dir`."""
 
+import asyncio
 import errno
 import os
 import tempfile
@@ -138,6 +139,42 @@ async def test_a_folder_can_be_restored_while_it_is_copied(manager, slow_copy):
     slow_copy.set()
     manager.maintain()
     assert sh(f"ls -A; cat d/a; ls {STORE}/trash") == b"d\nx\n"
+
+
+async def test_a_restored_folder_has_a_file_that_was_added_just_after_the_copy(manager):
+    remove_originals = tree_copy.TreeCopy.remove_originals
+
+    def write_and_remove(copy, source):
+        Path(source, "late").write_text("late")
+        remove_originals(copy, source)
+
+    sh("mkdir d; echo x > d/a")
+    with patch.object(tree_copy.TreeCopy, "remove_originals", write_and_remove):
+        await manager.delete("d")
+    await manager.restore("d")
+    assert sh("ls -A; cat d/*") == b"d\nx\nlate"
+
+
+async def test_a_deletion_and_a_removal_of_a_checkpoint_do_not_wait_for_the_copy_of_another(manager, slow_copy, monkeypatch):
+    sh("touch a b c")
+    await manager.delete("a")
+    monkeypatch.setattr(deletions, "WAIT_S", 600)
+    async with asyncio.timeout(20):
+        await manager.delete("b")
+        await manager.delete_checkpoint((await manager.create_checkpoint("c"))["id"], "c")
+    slow_copy.set()
+    manager.maintain()
+    assert os.listdir() == ["c"]
+
+
+async def test_a_save_over_a_large_file_copies_it_outside_the_event_loop(manager, slow_copy):
+    sh("truncate -s 9M a")
+    save = asyncio.create_task(manager.write("a", b"new"))
+    while not (save.done() or slow_copy._cond._waiters):
+        await asyncio.sleep(0.01)
+    slow_copy.set()
+    await save
+    assert await manager.contents("a") == [bytes(9 * MIB)]
 
 
 async def test_a_deletion_whose_copy_fails_stays_readable_and_the_next_server_completes_it(manager):

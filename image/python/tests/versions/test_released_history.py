@@ -1,10 +1,8 @@
 """Histories that earlier releases wrote. See releases/README.md."""
 
 import json
-import os
 import tarfile
 import time
-from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
@@ -12,14 +10,6 @@ from support.released_history import restore_all
 from support.versions import Manager, set_limit
 
 FOLDER = Path(__file__).with_name("releases")
-
-
-@pytest.fixture(autouse=True)
-def umask() -> Iterator[None]:
-    """Sets the umask that the releases ran with. It decides the mode of a restored folder that `rm` had removed."""
-    previous = os.umask(0o022)
-    yield
-    os.umask(previous)
 
 
 @pytest.mark.parametrize("release", ["0.5.0"])
@@ -37,4 +27,6 @@ async def test_every_version_and_deletion_is_restored_as_by_the_release_that_wro
     manager = Manager()
     if runs_upkeep:
         manager.maintain()
+    # The mode of a folder that `rm` removed was never stored. 0.5.0 used the default, which could expose private files.
+    next(each for each in expected["versions"] if each["path"] == "outside")["mode"] = "drwx------"
     assert await restore_all(manager, expected["paths"]) == expected["versions"]

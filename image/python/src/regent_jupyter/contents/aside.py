@@ -1,5 +1,6 @@
 """Visible copies of replaced content that the history cannot hold."""
 
+import errno
 import filecmp
 import itertools
 import os
@@ -43,9 +44,9 @@ def restore_file(
             write_pieces(file.fileno(), pieces)
             if modified_s is not None:
                 os.utime(file.fileno(), (modified_s, modified_s))
-    except OSError:
+    except OSError as error:
         with suppress(OSError):
-            if copy and _has_same_content(os.path.join(root, copy), os.path.join(root, path)):
+            if copy and (error.errno == errno.EBUSY or _has_same_content(os.path.join(root, copy), os.path.join(root, path))):
                 os.unlink(os.path.join(root, copy))
         raise
     return copy

@@ -32,11 +32,8 @@ class Previous(NamedTuple):
     status: os.stat_result
     access: Access
     is_in_place: bool
-
-    @property
-    def can_link(self) -> bool:
-        """Whether a hard link is as good as a copy, because no other name will lead to the content."""
-        return not self.is_in_place and self.status.st_nlink == 1
+    # Whether a hard link is as good as a copy, because no other name will lead to the content.
+    can_link: bool
 
 
 # Secures the previous content, and is called again if that changes meanwhile. Returns whether it keeps a hard link to the file for at
@@ -163,9 +160,9 @@ def _prepare(staged: IO[Any], written: os.stat_result, target: str, status: os.s
     try:
         require_writable(os.path.dirname(target))
     except PermissionError:
-        return Previous(target, status, access, is_in_place=True)
+        return Previous(target, status, access, is_in_place=True, can_link=False)
     is_in_place = keeps_access and not grant_exactly(staged.fileno(), written, access, may_have_acl=is_beside_target(staged.name))
-    return Previous(target, status, access, is_in_place)
+    return Previous(target, status, access, is_in_place, can_link=not is_in_place and status.st_nlink == 1)
 
 
 def _write_in_place(staged: str, size: int, previous: Previous) -> bool:
@@ -184,6 +181,7 @@ def _write_in_place(staged: str, size: int, previous: Previous) -> bool:
             file.seek(0)
             write_pieces(file.fileno(), pieces_of(source))
             os.ftruncate(file.fileno(), length)
+            os.fsync(file.fileno())
 
         if is_current := is_unchanged(previous.status, status_of(previous.file)):
             try:
@@ -191,7 +189,6 @@ def _write_in_place(staged: str, size: int, previous: Previous) -> bool:
             except OSError:
                 overwrite(undo, previous.status.st_size)
                 raise
-            os.fsync(file.fileno())
             os.unlink(staged)
         os.unlink(undo_path)
     return is_current

@@ -12,7 +12,7 @@ import os
 import shutil
 import stat
 from collections.abc import Generator
-from contextlib import contextmanager, suppress
+from contextlib import ExitStack, contextmanager, suppress
 from datetime import UTC, datetime
 from typing import IO, Any, override
 
@@ -29,8 +29,8 @@ from .atomic import KeepPrevious, refuse_existing, replacement_file
 from .checkpoints import AtomicCheckpoints
 from .listing import describe_file, list_folder
 from .paths import UNAVAILABLE, mode_of, os_path_of, size_of
-from .reading import hash_of_file, require_memory_to_open
-from .staging import delete_permanently, staged_path
+from .reading import hash_of_file, require_memory_to_read
+from .staging import delete_permanently, is_beside_target, staged_path
 from .tree_copy import move
 from .trees import creating_parents, rename_new, require_writable
 from .uploads import FIRST, LAST, OutOfOrderError, Upload
@@ -144,9 +144,25 @@ class AtomicContentsManager(AsyncFileContentsManager):
             raise
 
     @override
-    async def _read_file(self, os_path: str, format: str | None, raw: bool = False) -> Any:  # pyright: ignore[reportIncompatibleMethodOverride]
-        require_memory_to_open(os_path, size_of(os_path), format)
-        return await super()._read_file(os_path, format, raw)
+    @contextmanager
+    def open(self, os_path: str, mode: str = "r", *args: Any, **options: Any) -> Generator[IO[Any]]:
+        """Refuses a file that is too large for the memory, because Jupyter reads all of it."""
+        with super().open(os_path, mode, *args, **options) as file:
+            if mode == "rb":
+                require_memory_to_read(file.fileno(), os.path.basename(os_path))
+            yield file
+
+    @override
+    async def _save_file(self, os_path: str, content: str, format: str) -> None:  # pyright: ignore[reportIncompatibleMethodOverride]
+        await self._write(os_path, decode_file({"type": "file", "format": format, "content": content}))
+
+    async def _write(self, os_path: str, content: bytes) -> None:
+        with ExitStack() as replacement:
+            file = replacement.enter_context(self.atomic_writing(os_path, text=False))
+            await asyncio.to_thread(file.write, content)
+            # The old content may have to be copied to the share.
+            if is_beside_target(file.name) and size_of(os_path) > stream.SMALL_BYTES:
+                await asyncio.to_thread(replacement.close)
 
     @override
     async def _save_directory(self, os_path: str, model: Model, path: str = "") -> None:  # pyright: ignore[reportIncompatibleMethodOverride]
@@ -273,11 +289,11 @@ def _has_dot_name(path: str) -> bool:
 def decode_file(model: Model) -> bytes:
     content = model.get("content")
     if model.get("type") != "file" or model.get("format") not in ("text", "base64") or not isinstance(content, str):
-        raise HTTPError(400, 'A chunk needs the type "file", the format "text" or "base64", and content')
+        raise HTTPError(400, 'A file or chunk needs the type "file", the format "text" or "base64", and content')
     try:
         return content.encode() if model["format"] == "text" else base64.b64decode(content)
     except ValueError as error:
-        raise HTTPError(400, f"Cannot decode the chunk: {error}") from error
+        raise HTTPError(400, f"Cannot decode the content: {error}") from error
 
 
 def _pending_model(path: str, size: int) -> Model:

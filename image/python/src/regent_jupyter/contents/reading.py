@@ -13,7 +13,7 @@ from . import stream
 SAMPLES = 16
 SAMPLE_BYTES = 1 << 14
 # Peak memory per byte of a file that is sent as base64.
-BINARY_FACTOR = 6
+BINARY_FACTOR = 7
 
 
 def require_memory(name: str, size: int, factor: float = BINARY_FACTOR) -> None:
@@ -24,22 +24,21 @@ def require_memory(name: str, size: int, factor: float = BINARY_FACTOR) -> None:
         raise HTTPError(413, f'"{name}" is too large to open: {reason}. {advice}')
 
 
-def require_memory_to_open(os_path: str, size: int, format: str | None) -> None:
-    if size > stream.PIECE_BYTES:
-        require_memory(os.path.basename(os_path), size, BINARY_FACTOR if format == "base64" else _factor(os_path, size))
+def require_memory_to_read(descriptor: int, name: str) -> None:
+    if (size := os.fstat(descriptor).st_size) > stream.PIECE_BYTES:
+        require_memory(name, size, _factor(descriptor, name, size))
 
 
-def _factor(os_path: str, size: int) -> float:
+def _factor(descriptor: int, name: str, size: int) -> float:
     """Estimates the peak memory per byte from samples. JSON needs six bytes for some characters, and Python up to four."""
-    with open(os_path, "rb") as file:
-        sample = b"".join(os.pread(file.fileno(), SAMPLE_BYTES, size * k // SAMPLES) for k in range(SAMPLES))
+    sample = b"".join(os.pread(descriptor, SAMPLE_BYTES, size * k // SAMPLES) for k in range(SAMPLES))
     text = sample.decode(errors="replace")
     # Each end of a sample can split a character.
     if not sample or text.count("\ufffd") > 4 * SAMPLES:
         return BINARY_FACTOR
     # Each line of a notebook becomes an object.
-    objects = 100 * text.count("\n") if os_path.endswith(".ipynb") else 0
-    return 1 + (text.__sizeof__() + objects + 2 * len(json.dumps(text))) / len(sample)
+    objects = 60 * text.count("\n") if name.endswith(".ipynb") else 0
+    return 1.5 + (text.__sizeof__() + objects + 2 * len(json.dumps(text))) / len(sample)
 
 
 def hash_of_file(os_path: str, algorithm: str) -> str:

@@ -79,7 +79,8 @@ class TreeCopy:
             os.mkdir(path, 0o700)
         except FileExistsError:
             if stat.S_ISDIR((status := os.lstat(path)).st_mode):
-                return unlock(path, status)
+                unlock(path, status)
+                return
             os.unlink(path)
             os.mkdir(path, 0o700)
 

@@ -6,7 +6,7 @@ import os
 import shutil
 import stat
 from collections.abc import Callable, Generator, Iterator
-from contextlib import contextmanager, suppress
+from contextlib import ExitStack, contextmanager, suppress
 
 from .access import Access, grant
 
@@ -66,22 +66,41 @@ def require_removable(top: str, is_copied: bool = False) -> None:
     """Raises PermissionError if `remove_tree` would fail halfway, or if a file that must first be copied is unreadable."""
     require_writable(parent := os.path.dirname(top))
     folders = {parent: os.stat(parent)}
-    for path, status in walk(top):
-        folder = folders[parent := os.path.dirname(path)]
-        if folder.st_uid != os.geteuid():
-            require_writable(parent)
-            if folder.st_mode & stat.S_ISVTX and status.st_uid != os.geteuid():
-                raise os_error(errno.EPERM, path)
-        if stat.S_ISDIR(status.st_mode):
-            folders[path] = status
-        elif is_copied and stat.S_ISREG(status.st_mode) and not os.access(path, os.R_OK):
-            raise os_error(errno.EACCES, path)
+    with ExitStack() as undo:
+        for path, status in walk(top):
+            folder = folders[parent := os.path.dirname(path)]
+            if folder.st_uid != os.geteuid():
+                require_writable(parent)
+                if folder.st_mode & stat.S_ISVTX and status.st_uid != os.geteuid():
+                    raise os_error(errno.EPERM, path)
+            if stat.S_ISDIR(status.st_mode):
+                folders[path] = status
+                undo.enter_context(_unlocked(path, status, stat.S_IRUSR | stat.S_IXUSR))
+            elif is_copied and stat.S_ISREG(status.st_mode) and not os.access(path, os.R_OK):
+                raise os_error(errno.EACCES, path)
 
 
-def unlock(path: str, status: os.stat_result, permissions: int = stat.S_IRWXU) -> None:
-    """Adds permissions to a folder of this user. Archives and package caches contain read-only folders."""
-    if stat.S_ISDIR(status.st_mode) and status.st_uid == os.geteuid() and status.st_mode & permissions != permissions:
+def unlock(path: str, status: os.stat_result, permissions: int = stat.S_IRWXU) -> bool:
+    """Adds permissions to a folder of this user, and returns whether it lacked any. Archives and package caches have read-only folders."""
+    if is_locked := stat.S_ISDIR(status.st_mode) and status.st_uid == os.geteuid() and status.st_mode & permissions != permissions:
         os.chmod(path, status.st_mode | permissions)
+    return is_locked
+
+
+@contextmanager
+def _unlocked(path: str, status: os.stat_result, permissions: int) -> Generator[None]:
+    was_locked = unlock(path, status, permissions)
+    try:
+        yield
+    finally:
+        if was_locked:
+            os.chmod(path, status.st_mode)
+
+
+def remove_if_present(path: str) -> None:
+    """Removes a file or folder, also from a read-only folder of this user."""
+    with suppress(FileNotFoundError), _unlocked(parent := os.path.dirname(path), os.stat(parent), stat.S_IWUSR):
+        remove_tree(path)
 
 
 def remove_tree(top: str) -> None:
@@ -103,7 +122,12 @@ def creating_parents(path: str, access_for: Callable[[str], Access | None] = lam
         return
     access = access_for(parent)
     with creating_parents(parent, access_for):
-        os.mkdir(parent, 0o700 if access else 0o777)
+        try:
+            os.mkdir(parent, 0o700 if access else 0o777)
+        except FileExistsError:
+            # Another request or program has created it meanwhile, and decides on its access.
+            yield
+            return
         try:
             yield
         except BaseException:
@@ -111,7 +135,7 @@ def creating_parents(path: str, access_for: Callable[[str], Access | None] = lam
                 os.rmdir(parent)
             raise
         if access:
-            grant(parent, access)
+            grant(parent, access._replace(mode=access.mode | stat.S_IRWXU))
 
 
 def sync_path(path: str) -> None:

@@ -13,7 +13,7 @@ from typing import cast
 from nbformat import from_dict, v4
 from nbformat.sign import NotebookNotary
 
-from regent_jupyter.contents.atomic import KeepPrevious, replacement_file, writable_target
+from regent_jupyter.contents.atomic import KeepPrevious, Previous, replacement_file, writable_target
 from regent_jupyter.contents.staging import staged_path
 
 from .runs import Json
@@ -91,7 +91,12 @@ class NotebookFile:
 
     def replace(self, content: bytes, keep: KeepPrevious | None) -> list[float]:
         """Returns the new stamp. Raises ChangedError."""
-        with self._undoing_if_written(content), replacement_file(self.path, keep=keep, check=self._check_status) as file:
+
+        def keep_linked(previous: Previous) -> bool:
+            # The second link is that of `_undoing_if_written`.
+            return keep is not None and keep(previous._replace(can_link=not previous.is_in_place and previous.status.st_nlink <= 2))
+
+        with self._undoing_if_written(content), replacement_file(self.path, keep=keep_linked, check=self._check_status) as file:
             file.write(content)
             file.flush()
             os.fsync(file.fileno())

@@ -110,7 +110,8 @@ OVERRIDDEN = (
 
 # The owner is a function that must use these names, in this order. A patch or an override is useless once upstream stops calling it.
 CALLED = (
-    Use("contents.manager", f"{_CONTENTS}._save_file", "atomic_writing"),
+    Use("contents.manager", f"{_CONTENTS}._read_file", "open"),
+    Use("contents.manager", f"{_CONTENTS}.save", "_save_file"),
     Use("contents.manager", f"{_CONTENTS}._save_notebook", "atomic_writing"),
     Use("kernels.spare_app", "IPython.core.application:BaseIPythonApplication.initialize", "load_config_file"),
     Use("logins.viewers", "jupyter_server.services.contents.handlers:ContentsHandler.get", "_finish_model"),

@@ -150,8 +150,3 @@ def _records(log: str) -> Iterator[tuple[Copy, int, int, IO[bytes]]]:
                 return
             yield copy, size, crc, file
             file.seek(end)
-
-
-def remove(log: str) -> None:
-    with suppress(FileNotFoundError):
-        os.unlink(log)

@@ -6,14 +6,15 @@ import stat
 import threading
 import time
 from concurrent.futures import Future, ThreadPoolExecutor, wait
+from functools import partial
 
 from regent_jupyter.container.author import author
 from regent_jupyter.container.settings import versions_bytes
 from regent_jupyter.container.share import is_outage
+from regent_jupyter.contents import trees
 from regent_jupyter.contents.access import Access, attributes_of, recorded_access
 from regent_jupyter.contents.staging import staged_path
 from regent_jupyter.contents.tree_copy import TreeCopy
-from regent_jupyter.contents.trees import rename_new, require_removable, require_writable, status_of, sync_path, walk
 
 from . import retention, trash
 from .files import is_unusable, stored_bytes
@@ -32,13 +33,14 @@ class Deletions:
         self._trash = store.trash
         self._changed = changed
         self._copier = ThreadPoolExecutor(1)
+        self._settling: Future[None] | None = None
 
     def can_keep(self, paths: list[str]) -> bool:
         """Whether the trash is known to have room for all of these files and folders."""
         with self._store.open():
             room = min(retention.max_folder_bytes(versions_bytes()), spare_bytes() - SLACK_BYTES)
         deadline = time.monotonic() + WAIT_S
-        for _, status in (entry for path in paths for entry in walk(os.path.join(self._store.root, path))):
+        for _, status in (entry for path in paths for entry in trees.walk(os.path.join(self._store.root, path))):
             if (room := room - trash.space_of(status)) < 0 or time.monotonic() > deadline:
                 return False
             if stat.S_ISREG(status.st_mode) and not is_kept(status.st_size):
@@ -53,11 +55,11 @@ class Deletions:
         except OSError as error:
             if error.errno != errno.EXDEV:
                 raise
-        require_removable(source, is_copied=True)
+        trees.require_removable(source, is_copied=True)
         try:
             return self._move_to_trash(path, source, status, is_foreign=True)
         finally:
-            wait([self.settle()], WAIT_S)
+            self.settle(WAIT_S)
 
     def _move_to_trash(self, path: str, source: str, status: os.stat_result, is_foreign: bool) -> bool:
         try:
@@ -67,7 +69,7 @@ class Deletions:
                 versions = [each._replace(deletion=deletion.id) for each in versions]
                 # On a full share, users delete in order to free space.
                 if not is_kept(deletion.size) or spare_bytes() < 0:
-                    require_removable(source)
+                    trees.require_removable(source)
                     index.record(versions)
                     return False
                 os.makedirs(self._trash.folder, mode=0o700, exist_ok=True)
@@ -88,9 +90,12 @@ class Deletions:
         self.measure(deletion)
         return True
 
-    def settle(self) -> Future[None]:
-        """Starts to copy the deletions in transit to the share. One that fails stays in transit, and is tried at the next call."""
-        return self._copier.submit(self._settle_all)
+    def settle(self, wait_s: float = 0) -> Future[None]:
+        """Starts to copy the deletions in transit to the share, and retries failed copies. Does not wait behind an earlier call."""
+        is_idle = self._settling is None or self._settling.done()
+        self._settling = settling = self._copier.submit(self._settle_all)
+        wait([settling], wait_s if is_idle else 0)
+        return settling
 
     def _settle_all(self) -> None:
         transit = self._trash.transit
@@ -98,11 +103,11 @@ class Deletions:
             try:
                 if (deletion := self._find(each)) and each not in transit.copies and transit.location(each):
                     # An earlier server may have left an incomplete copy.
-                    trash.remove(self._trash.on_share(each))
+                    trees.remove_if_present(self._trash.on_share(each))
                     self._store.measure(deletion, room=spare_bytes() - SLACK_BYTES)
                 is_done = self._find(each) and transit.advance(each, self._trash.on_share(each), self._store.open())
                 if is_gone := not self._find(each):
-                    trash.remove(self._trash.on_share(each))
+                    trees.remove_if_present(self._trash.on_share(each))
                 if is_done or is_gone:
                     transit.end(each)
                 else:
@@ -114,37 +119,42 @@ class Deletions:
         with self._store.open() as index:
             return index.versions.get(deletion_id)
 
-    def can_move_back(self, version: Version, target: str) -> bool:
-        """Whether a restore takes a deletion out of the trash. A file is copied instead, unless it returns to its own, free name."""
+    def move_back(self, version: Version, target: str) -> bool:
+        """Takes a deletion out of the trash. Returns False for a file that does not return to its own, free name, and must be copied."""
+        destination = os.path.join(self._store.root, target)
         is_undo = (deletion := self._find(version.id)) is not None and target == version.path == deletion.path
-        return version.type != "file" or (is_undo and not status_of(os.path.join(self._store.root, target)))
-
-    def move_back(self, version: Version, target: str) -> None:
-        require_writable(os.path.dirname(os.path.join(self._store.root, target)))
-        try:
-            self._rename_back(version, target)
-        except OSError as error:
-            if error.errno != errno.EXDEV:
-                raise
-            # In this thread, no deletion moves while it is read.
-            self._copier.submit(self._copy_back, version, target).result()
+        if version.type == "file" and (not is_undo or trees.status_of(destination)):
+            return False
+        with trees.creating_parents(destination, partial(self.folder_access, version)):
+            trees.require_writable(os.path.dirname(destination))
+            try:
+                self._rename_back(version, target)
+            except OSError as error:
+                if error.errno != errno.EXDEV:
+                    raise
+                # In this thread, no deletion moves while it is read.
+                self._copier.submit(self._copy_back, version, target).result()
         if rest := self._find(version.id):
             self.measure(rest)
-        wait([self.settle()], WAIT_S)
+        self.settle(WAIT_S)
+        return True
 
     def _copy_back(self, version: Version, target: str) -> None:
+        self._settle_all()
+        if version.id in trash.ids_in(self._trash.transit.folder):
+            raise OSError(errno.EBUSY, "it is still being copied to the history")
         with self._store.open() as index:
             source = self.locate(index, version)
         with staged_path(os.path.join(self._store.root, target)) as staged:
             TreeCopy(staged).update(source)
             self._rename_back(version, target, staged)
-        trash.remove(source)
+        trees.remove_if_present(source)
 
     def _rename_back(self, version: Version, target: str, copy: str | None = None) -> None:
         with self._store.open() as index:
             source = self.locate(index, version)
-            rename_new(copy or source, destination := os.path.join(self._store.root, target))
-            sync_path(os.path.dirname(destination))
+            trees.rename_new(copy or source, destination := os.path.join(self._store.root, target))
+            trees.sync_path(os.path.dirname(destination))
             undelete(index, version.id, version.path, target)
 
     def locate(self, index: Index, version: Version) -> str:
@@ -152,13 +162,13 @@ class Deletions:
             return found[0]
         raise DamagedError
 
-    def folder_access(self, folder: str) -> Access:
-        """Returns the access of a deleted folder, given its absolute path. If the trash lacks it, it may have been private."""
-        path = os.path.relpath(folder, self._store.root)
-        with self._store.open() as index:
-            for each in sorted((each for each in index.versions.values() if not each.blob and is_within(path, each.path)), reverse=True):
-                if (found := self._trash.find(each, path)) and stat.S_ISDIR(found[1].st_mode):
-                    return recorded_access(found[1], attributes_of(found[0]))
+    def folder_access(self, version: Version, folder: str) -> Access | None:
+        """Returns the access for a folder, given by absolute path, that the restore of a version must create. None is the default."""
+        if not (is_within(version.path, path := os.path.relpath(folder, self._store.root)) or version.is_deleted_outside):
+            return None
+        if (deletion := self._find(version.deletion)) and is_within(path, deletion.path) and (found := self._trash.find(deletion, path)):
+            return recorded_access(found[1], attributes_of(found[0]))
+        # It may have been private.
         return Access(0o700)
 
     def measure(self, deletion: Version) -> None:

@@ -13,7 +13,7 @@ from regent_jupyter.contents.access import Access, access_of, attributes_of, dec
 from regent_jupyter.contents.aside import set_aside
 from regent_jupyter.contents.atomic import Previous
 from regent_jupyter.contents.stream import Content, pieces_of
-from regent_jupyter.contents.trees import status_of
+from regent_jupyter.contents.trees import remove_if_present, status_of
 
 from . import legacy, outside, trash, upkeep
 from .batch import Batch, is_repeated
@@ -40,7 +40,7 @@ class History:
 
     def keep_previous(self, path: str, previous: Previous) -> bool:
         """Keeps the content that a save replaces, as a `KeepPrevious`. It takes no lock."""
-        file, status, _, is_in_place = previous
+        file, status, _, is_in_place, _ = previous
         if not is_kept(status.st_size) or (self.interim.includes(path, status) and not is_in_place):
             return False
         self._changed.set()
@@ -204,7 +204,8 @@ class History:
 
     def purge(self, top: str, only: int | None = None) -> None:
         """Removes the versions of `top` and of everything below it, or `only` one. A deletion takes its file's versions along."""
-        self.deleted.settle().result()
+        if only in (None, *trash.ids_in(self.store.trash.transit.folder)):
+            self.deleted.settle().result()
         with self.store.open() as index:
             chosen = [each for each in index.versions.values() if only in (None, each.id, each.deletion or each.id)]
             # A last save is not listed beside a version with the same content, so it must go with that version.
@@ -221,7 +222,7 @@ class History:
                 with unless_full():
                     index.compact()
         for location in locations:
-            trash.remove(location)
+            remove_if_present(location)
         for parent in parents:
             self.deleted.measure(parent)
         if only in (None, legacy.ID):

@@ -4,9 +4,8 @@ import os
 import stat
 from contextlib import suppress
 
-from regent_jupyter.contents.trees import status_of
+from regent_jupyter.contents.trees import remove_if_present, status_of
 
-from . import trash
 from .version import Version, is_live_checkpoint
 
 FOLDER = ".ipynb_checkpoints"
@@ -36,9 +35,9 @@ def newest_checkpoint(oldest_first: list[Version]) -> Version | None:
 
 def purge(top: str) -> None:
     if status_of(location(top)):
-        trash.remove(location(top))
+        remove_if_present(location(top))
     if not os.path.islink(top):
         for parent, folders, _ in os.walk(top):
             if FOLDER in folders:
                 folders.remove(FOLDER)
-                trash.remove(os.path.join(parent, FOLDER))
+                remove_if_present(os.path.join(parent, FOLDER))

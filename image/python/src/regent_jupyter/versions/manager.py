@@ -5,7 +5,7 @@ import os
 import time
 from collections.abc import Awaitable, Callable
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import AbstractContextManager, suppress
+from contextlib import suppress
 from contextvars import ContextVar, copy_context
 from dataclasses import dataclass
 from functools import partial
@@ -34,7 +34,7 @@ from .history import History, former_access, pieces
 from .interim import is_interim
 from .pairs import update_pair
 from .store import is_kept
-from .version import Version, is_within
+from .version import Version
 
 # A brick of GlusterFS notices free space within 5 s.
 ROOM_TIMEOUT_S, ROOM_RETRY_S = 6, 1
@@ -168,7 +168,7 @@ class VersionedContentsManager(AtomicContentsManager):
         keep = (lambda: not self.is_excluded(target) and self.history.keep_now(target)) if target == version.path else None
         # Like a file from the trash, it returns with its time, which make and Jupytext compare with that of other files.
         modified_s = version.modified_s if version.is_deleted_outside else None
-        with self._creating_parents(version, target):
+        with creating_parents(self._get_os_path(target), partial(self.history.deleted.folder_access, version)):
             access = None if mode_of(self._get_os_path(target)) else former_access(version, file)
             return restore_file(self.root_dir, target, pieces(version, file), keep, access, modified_s)
 
@@ -204,8 +204,7 @@ class VersionedContentsManager(AtomicContentsManager):
     @override
     async def _save_notebook(self, os_path: str, nb: Any, capture_validation_error: dict[str, Any] | None = None) -> None:
         content = await asyncio.to_thread(_serialized, nb, capture_validation_error)
-        with self.atomic_writing(os_path, text=False) as file:
-            await asyncio.to_thread(file.write, content)
+        await self._write(os_path, content)
         if (written := _written.get()) and written.os_path == os_path:
             written.content = content
 
@@ -245,22 +244,8 @@ class VersionedContentsManager(AtomicContentsManager):
         relative = os.path.relpath(os_path, self.root_dir)
         return "" if relative == "." else relative
 
-    def _creating_parents(self, version: Version, target: str) -> AbstractContextManager[None]:
-        """Creates the target's missing folders. Those in which the version was get their former access."""
-
-        def access_for(folder: str) -> Access | None:
-            return self.history.deleted.folder_access(folder) if is_within(version.path, self._relative(folder)) else None
-
-        return creating_parents(self._get_os_path(target), access_for)
-
     async def _move_back(self, version: Version, target: str) -> bool:
-        def move_back() -> None:
-            with self._creating_parents(version, target):
-                self.history.deleted.move_back(version, target)
-
-        if can_move := await self.in_history_thread(self.history.deleted.can_move_back, version, target):
-            await self.in_history_thread(move_back)
-        return can_move
+        return await self.in_history_thread(self.history.deleted.move_back, version, target)
 
     async def _write_version(self, version: Version, target: str) -> str | None:
         # Making room may remove the version, so it is opened first.

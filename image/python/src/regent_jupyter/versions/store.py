@@ -10,12 +10,13 @@ import sys
 import threading
 from collections.abc import Generator, Iterable, Iterator, Sequence
 from contextlib import contextmanager, suppress
+from pathlib import Path
 
 from regent_jupyter.container import settings
 from regent_jupyter.contents.access import attributes_of, recorded_access
 from regent_jupyter.contents.staging import RETAIN_S, staged_bytes
 from regent_jupyter.contents.stream import Content
-from regent_jupyter.contents.trees import status_of
+from regent_jupyter.contents.trees import remove_if_present, status_of
 
 from . import copies, incoming, legacy, outside, retention, trash
 from .batch import Batch
@@ -103,7 +104,7 @@ class Store:
         self.copies.forget_latest()
         logs = [each for each in self.copies.close_logs() if any(is_within(copy.path, top) for copy, _ in copies.read(each))]
         for each in logs:
-            copies.remove(each)
+            Path(each).unlink(missing_ok=True)
         entries = [entry for _, entry in self.incoming.entries() if top == "" or is_within(incoming.path_of(entry), top)]
         for entry in entries:
             incoming.remove(entry)
@@ -184,7 +185,7 @@ class Store:
                 if deletion:
                     self.measure(deletion)
                 else:
-                    trash.remove(self.trash.location(deletion_id))
+                    remove_if_present(self.trash.location(deletion_id))
             except OSError as error:
                 log.warning("Cannot limit the size of %s: %s", self.trash.location(deletion_id), error)
 
@@ -274,7 +275,7 @@ class Store:
         index.change(list(batch.put.values()), batch.dropped)
         self._recorded.update(done)
         for each in done_logs:
-            copies.remove(each)
+            Path(each).unlink(missing_ok=True)
         self._recorded_copies = set() if done_logs == logs else self._recorded_copies.union(each.id for each in found)
 
     def _read_copies(self, log_file: str) -> Iterator[Version]:
@@ -356,7 +357,7 @@ def _newest_checkpoints(index: Index) -> list[int]:
 def _remove_all(locations: Sequence[str]) -> None:
     for location in locations:
         try:
-            trash.remove(location)
+            remove_if_present(location)
         except OSError as error:
             # It has files of another user, or a process still writes there. `measure_trash` tries again.
             if error.errno not in (errno.EACCES, errno.EPERM, errno.ENOTEMPTY):

@@ -13,7 +13,7 @@ from pathlib import Path
 
 from regent_jupyter.contents.access import record
 from regent_jupyter.contents.tree_copy import TreeCopy
-from regent_jupyter.contents.trees import remove_tree, status_of
+from regent_jupyter.contents.trees import remove_if_present, status_of
 
 
 class Transit:
@@ -54,8 +54,7 @@ class Transit:
         return not status_of(copied)
 
     def end(self, deletion_id: int) -> None:
-        with suppress(FileNotFoundError):
-            remove_tree(self._hidden(deletion_id))
+        remove_if_present(self._hidden(deletion_id))
         os.unlink(f"{self.folder}/{deletion_id}")
         self.copies.pop(deletion_id, None)
 

@@ -2,10 +2,9 @@
 
 import os
 import stat
-from collections.abc import Generator
-from contextlib import contextmanager, suppress
+from contextlib import suppress
 
-from regent_jupyter.contents.trees import remove_tree, status_of, unlock, walk
+from regent_jupyter.contents.trees import remove_if_present, status_of, unlock, walk
 
 from . import retention
 from .files import BLOCK_BYTES, stored_bytes
@@ -64,7 +63,7 @@ class Trash:
         omitted = deletion.omitted
         while files and (files[-1][0] or stored > retention.max_folder_bytes(limit)):
             *_, size, path = files.pop()
-            remove(path)
+            remove_if_present(path)
             stored -= stored_bytes(size)
             omitted += 1
         return deletion._replace(size=sum(size for *_, size, _ in files), stored=stored, omitted=omitted)
@@ -72,21 +71,3 @@ class Trash:
 
 def space_of(status: os.stat_result) -> int:
     return BLOCK_BYTES if stat.S_ISDIR(status.st_mode) else stored_bytes(status.st_size)
-
-
-def remove(location: str) -> None:
-    with suppress(FileNotFoundError), _writable(os.path.dirname(location)):
-        remove_tree(location)
-
-
-@contextmanager
-def _writable(folder: str) -> Generator[None]:
-    mode = os.stat(folder).st_mode
-    if mode & stat.S_IWUSR:
-        yield
-        return
-    os.chmod(folder, mode | stat.S_IWUSR)
-    try:
-        yield
-    finally:
-        os.chmod(folder, mode)
