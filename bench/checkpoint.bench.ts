@@ -5,7 +5,9 @@ import { shellQuote } from '../src/util/shell.ts';
 import { observeRoles } from '../src/verify/chaos/faults.ts';
 import { execIn } from '../src/verify/cluster-view.ts';
 import { openChaosCluster } from '../src/targets/local/chaos/cluster.ts';
+import { comparedRow } from './compare.ts';
 import { spread, withCluster } from './own-cluster.ts';
+import { inOrderOf, roundsOr } from './rounds.ts';
 import type { Row } from './run.ts';
 
 interface Run {
@@ -17,7 +19,7 @@ interface Run {
 }
 type Mode = 'plain' | 'checkpoints';
 
-const rounds = Number(process.env['REGENT_ROUNDS'] ?? 5);
+const rounds = roundsOr(6);
 const program = shellQuote(readFileSync(join(import.meta.dirname, 'pandas_notebook.py'), 'utf8'));
 const python = 'env HOME=/shared/home /opt/jupyter/bin/python';
 
@@ -29,7 +31,7 @@ export default function measure(): Promise<readonly Row[]> {
       const runs: Record<Mode, Run[]> = { plain: [], checkpoints: [] };
       const modes = ['plain', 'checkpoints'] as const;
       for (let round = 0; round < rounds; round += 1)
-        for (const mode of round % 2 === 0 ? modes : modes.toReversed()) {
+        for (const mode of inOrderOf(round, modes)) {
           const { exitCode, stdout, stderr } = await execIn(world, leader.id, `${python} -c ${program} ${mode}`, { timeoutMs: 600_000 });
           if (exitCode !== 0) throw new Error(`the notebook failed: ${stderr}`);
           runs[mode].push(JSON.parse(stdout) as Run);
@@ -42,19 +44,16 @@ export default function measure(): Promise<readonly Row[]> {
 }
 
 function rows(runs: Readonly<Record<Mode, readonly Run[]>>): readonly Row[] {
-  const of = (mode: Mode, key: keyof Run): ReturnType<typeof spread> => spread(runs[mode].map((run) => run[key]));
-  const [plain, saving] = [of('plain', 'notebookMs'), of('checkpoints', 'notebookMs')];
+  const of = (mode: Mode, key: keyof Run): number[] => runs[mode].map((run) => run[key]);
+  const compared = (what: string, key: keyof Run): Row => comparedRow({ what }, of('plain', key), of('checkpoints', key));
+  const alone = (what: string, key: keyof Run): Row => {
+    const measured = spread(of('checkpoints', key)).text;
+    return { what, measured, cells: [what, '', measured] };
+  };
   return [
-    { what: `notebook with ${runs.plain[0]?.stateMib} MiB of state, ${rounds} rounds`, measured: plain.text },
-    {
-      what: 'with checkpoints',
-      measured: saving.text,
-      ratio: plain.medianMs / saving.medianMs,
-      figure: ['checkpoint.notebook', saving.medianMs / plain.medianMs],
-    },
-    { what: 'of which in the hooks around cells', measured: of('checkpoints', 'hooksMs').text },
-    { what: 'last cell until the checkpoint is durable', measured: of('checkpoints', 'durableMs').text },
-    { what: '`x = 1` beside that state', measured: of('plain', 'trivialCellMs').text },
-    { what: '`x = 1` with checkpoints', measured: of('checkpoints', 'trivialCellMs').text },
+    compared(`A notebook with ${runs.plain[0]?.stateMib} MiB of state`, 'notebookMs'),
+    alone('Its time in the hooks around cells', 'hooksMs'),
+    alone('From its last cell until the checkpoint is durable', 'durableMs'),
+    compared('`x = 1` beside that state', 'trivialCellMs'),
   ];
 }

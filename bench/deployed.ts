@@ -1,8 +1,10 @@
 /** A deployment on three test hosts, for benchmarks. */
+import { join } from 'node:path';
 import { DeployedCluster } from '../test/servers/hosts/site/deployed-cluster.ts';
 import type { JupyterClient } from '../test/servers/hosts/site/jupyter-client.ts';
 import { prepareCheckout } from '../test/servers/hosts/site/prepare-checkout.ts';
 import { Site } from '../test/servers/hosts/site/site.ts';
+import { thisCheckout } from '../test/servers/hosts/test-host.ts';
 
 export interface Deployed {
   readonly cluster: DeployedCluster;
@@ -10,11 +12,13 @@ export interface Deployed {
   readonly deployMs: number;
 }
 
-export async function withDeployment<T>(work: (deployed: Deployed) => Promise<T>): Promise<T> {
+/** Deploys a checkout for the duration of the work. Each deployment has its own network and workstation. */
+export async function withDeployment<T>(work: (deployed: Deployed) => Promise<T>, checkout = thisCheckout): Promise<T> {
   await prepareCheckout();
   const site = await Site.start();
   try {
     const cluster = new DeployedCluster(site);
+    cluster.launcher = join(checkout, 'regent');
     const startMs = performance.now();
     await cluster.deploy();
     const deployMs = performance.now() - startMs;

@@ -1,50 +1,62 @@
-/**
- * Saving, git, pip and listings on a local cluster, against plain JupyterLab and release 0.3.0. One system runs at a time, and each
- * cluster is new, with default settings, on its own test host. REGENT_BENCH_PARTS selects among that part, `release`, and
- * `notebook-dir`.
- */
-import assert from 'node:assert/strict';
+/** Saves, cells, git, pip and listings on a local cluster, against plain JupyterLab. REGENT_BENCH_PARTS selects among them. */
+import { setTimeout as delay } from 'node:timers/promises';
 import { cacheSeconds } from '../src/provision/storage.ts';
-import { prepareRelease } from '../test/servers/hosts/releases.ts';
-import { JupyterClient } from '../test/servers/hosts/site/jupyter-client.ts';
-import { prepareCheckout } from '../test/servers/hosts/site/prepare-checkout.ts';
-import { TestHost, thisCheckout } from '../test/servers/hosts/test-host.ts';
-import { slowdown, timeJobs, type Samples } from './everyday/jobs.ts';
-import { measureNotebookDir } from './everyday/notebook-dir.ts';
-import { timePlainJupyter } from './everyday/plain.ts';
-import { previousRelease, tableOf } from './everyday/table.ts';
+import { compare, type Workload } from './compare.ts';
+import { loadJobs, sizes, timeListing } from './everyday/jobs.ts';
+import { withPlainAndCluster, type Servers } from './everyday/plain.ts';
+import { cells, git, listing, packages, saves, smallWrites, sqlite, type Server } from './everyday/workloads.ts';
+import { findLimits } from './goals.ts';
+import { createNotebookDir, inNotebookDir } from './notebook-dir.ts';
 import { selectParts } from './parts.ts';
 import type { Row } from './run.ts';
 
-/** The other rows use files that were accessed within the cache's timeout. */
-const idleMs = process.env['REGENT_BENCH_IDLE'] === '0' ? undefined : (cacheSeconds + 10) * 1000;
+type Part = (servers: Servers) => Promise<readonly Row[]>;
 
-const parts = new Map([
-  ['release', measureRelease],
-  ['notebook-dir', measureNotebookDir],
+const onShare =
+  (workload: Workload<Server>): Part =>
+  (servers) =>
+    compare(workload, servers, (key) => findLimits(`everyday.${key}`));
+
+const parts = new Map<string, Part | 'notebook-dir'>([
+  ['save', onShare(saves)],
+  ['cells', onShare(cells)],
+  ['git', onShare(git)],
+  ['sqlite', onShare(sqlite)],
+  ['packages', onShare(packages)],
+  ['listing', onShare(listing)],
+  ['expired-cache', afterCacheExpiry],
+  ['notebook-dir', 'notebook-dir'],
 ]);
 
 export default async function measure(): Promise<readonly Row[]> {
+  const selected = selectParts(parts);
+  const shareParts = selected.filter((part) => part !== 'notebook-dir');
   const rows: Row[] = [];
-  for (const part of selectParts(parts)) rows.push(...(await part()));
+  if (shareParts.length > 0)
+    await withPlainAndCluster([], async (servers) => {
+      for (const part of shareParts) rows.push(...(await part(servers)));
+    });
+  if (selected.includes('notebook-dir')) {
+    using folder = createNotebookDir();
+    await withPlainAndCluster(['--notebook-dir', folder.path], async (servers) => {
+      for (const workload of [saves, git, sqlite, smallWrites])
+        rows.push(...inNotebookDir(await compare(workload, servers, (key) => findLimits(`notebook-dir.${key}`))));
+    });
+  }
   return rows;
 }
 
-async function measureRelease(): Promise<readonly Row[]> {
-  await prepareCheckout();
-  const release = await prepareRelease(previousRelease);
-  const plain = await timePlainJupyter();
-  const previous = await timeCluster(release);
-  const current = await timeCluster(thisCheckout, idleMs);
-  return tableOf({ plain, previous, current });
-}
-
-async function timeCluster(checkout: string, idleForMs?: number): Promise<Samples> {
+/** Times the first access to files that the share's cache no longer holds. */
+async function afterCacheExpiry([, { client }]: Servers): Promise<readonly Row[]> {
   await using cleanup = new AsyncDisposableStack();
-  const host = cleanup.adopt(await TestHost.start('everyday', { runsEarlierReleases: true }), (started) => started.destroy());
-  const launcher = await host.install(checkout);
-  const { exitCode, stdout, stderr } = await launcher(['up', '--name', `everyday${process.pid.toString(36)}`, '--json']);
-  assert.equal(exitCode, 0, `up failed for ${checkout}:\n${stdout}${stderr}`);
-  const { jupyterUrl } = JSON.parse(stdout) as { jupyterUrl: string };
-  return await timeJobs(cleanup.use(await JupyterClient.open(host.pid, jupyterUrl, { slowdown })), idleForMs);
+  const call = await loadJobs(client, cleanup);
+  await call(`create_folder(${sizes.listed})`);
+  await call(`create_repository(${sizes.tracked})`);
+  await delay((cacheSeconds + 10) * 1000);
+  const row = (job: string, ms = NaN): Row => {
+    const what = `${job} after the cache has expired`;
+    const measured = `${Math.round(ms)} ms`;
+    return { what, measured, cells: [what, '', measured] };
+  };
+  return [row('`git status`', (await call('status()'))['status']), row('The listing', await timeListing(client))];
 }

@@ -1,20 +1,18 @@
 /**
- * CPU and memory of an entire idle local cluster, against late 0.1.0. Each runs with default settings on its own test host, and
- * both are sampled over the same period. Everything on the host counts, including processes that exit during the sample.
+ * CPU and memory of an entire idle local cluster, with default settings on its own test host. Everything on the host counts, including
+ * processes that exit during the sample.
  */
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { hierarchies } from '../src/targets/local/cgroups.ts';
 import { command } from '../src/util/process.ts';
-import { prepareRelease } from '../test/servers/hosts/releases.ts';
 import { TestHost, thisCheckout } from '../test/servers/hosts/test-host.ts';
 import type { Row } from './run.ts';
 
-const baseline = 'ebfde5d';
 /** Standby Jupyters load, and V8 compacts its heaps, after `up` has returned. */
 const settleMs = 50_000;
-/** Covers every periodic task except the etcd snapshot, which both releases take every 10 minutes. */
+/** Covers every periodic task except the etcd snapshot, which is taken every 10 minutes. */
 const sampleMs = 90_000;
 
 interface Cluster {
@@ -33,20 +31,13 @@ interface Usage {
 export default async function measure(): Promise<readonly Row[]> {
   await command(join(thisCheckout, 'regent'), ['image'], { timeoutMs: 900_000 });
   await using hosts = new AsyncDisposableStack();
-  // One after the other, because `up` derives etcd's heartbeat from the load that it observes.
-  const previous = await startCluster(hosts, 'idle-old', await prepareRelease(baseline));
-  const current = await startCluster(hosts, 'idle-new', thisCheckout);
+  const cluster = await startCluster(hosts);
   await delay(settleMs);
-  const [before, after] = await Promise.all([sample(previous), sample(current)]);
+  const usage = await sample(cluster);
   // A broken cluster could be cheap.
-  await current.verify();
+  await cluster.verify();
 
-  const row = (what: string, field: keyof Usage, digits: number): Row => ({
-    what,
-    measured: `${after[field].toFixed(digits)} (${baseline}: ${before[field].toFixed(digits)})`,
-    cells: [what, after[field].toFixed(digits)],
-    ...(field !== 'heartbeatMs' && { figure: [`idle.${field}`, after[field] / before[field]] }),
-  });
+  const row = (what: string, field: keyof Usage, digits: number): Row => ({ what, measured: usage[field].toFixed(digits) });
   return [
     row('CPU, % of a core', 'cpuPercent', 1),
     row('Memory (PSS), MB', 'pssMb', 0),
@@ -55,12 +46,12 @@ export default async function measure(): Promise<readonly Row[]> {
   ];
 }
 
-async function startCluster(hosts: AsyncDisposableStack, label: string, checkout: string): Promise<Cluster> {
-  const host = hosts.adopt(await TestHost.start(label, { runsEarlierReleases: true }), (started) => started.destroy());
-  const launcher = await host.install(checkout);
+async function startCluster(hosts: AsyncDisposableStack): Promise<Cluster> {
+  const host = hosts.adopt(await TestHost.start('idle'), (started) => started.destroy());
+  const launcher = await host.install();
   const regent = async (verb: string): Promise<void> => {
-    const { exitCode, stdout, stderr } = await launcher([verb, '--name', `${label}${process.pid.toString(36)}`]);
-    if (exitCode !== 0) throw new Error(`${verb} failed for ${checkout}:\n${stdout}${stderr}`);
+    const { exitCode, stdout, stderr } = await launcher([verb, '--name', `idle${process.pid.toString(36)}`]);
+    if (exitCode !== 0) throw new Error(`${verb} failed:\n${stdout}${stderr}`);
   };
   await regent('up');
   return { cgroup: cgroupOf(host), verify: () => regent('verify') };

@@ -8,14 +8,15 @@ import { isQuiet } from '../src/inspector/health.ts';
 import { openBrowser, Visitor } from '../test/browser/visitor.ts';
 import { RecordedSite } from '../test/model/sim/recorded-site.ts';
 import { median } from './median.ts';
+import { roundsOr } from './rounds.ts';
 import type { Row } from './run.ts';
 
-const rounds = Number(process.env['REGENT_BENCH_ROUNDS'] ?? 5);
+const rounds = roundsOr(5);
 const hourMs = 3_600_000;
 const quietHours = Number(process.env['REGENT_BENCH_HOURS'] ?? 25);
 
 export default async function measure(): Promise<readonly Row[]> {
-  return [await timeOpening(), ...(await compareTimelines())];
+  return [await timeOpening(), ...(await measureTimeline())];
 }
 
 /** From the request of the URL, with an empty browser cache and a recording that the daemon has not read yet, until the waterfall shows. */
@@ -42,43 +43,32 @@ async function timeOpening(): Promise<Row> {
   return { what: 'A stored incident opens', measured: `${ms} ms, max ${Math.max(...times)} ms`, figure: ['incidents.open', ms / 1_000] };
 }
 
-/** Two feeds get the same events. The one without summaries is that of 0.4.0. */
-async function compareTimelines(): Promise<readonly Row[]> {
+/** Replays a quiet cluster's events into a second feed, whose cost can be measured in isolation. */
+async function measureTimeline(): Promise<readonly Row[]> {
   await using site = await RecordedSite.start(1);
   const { feed: source } = site.daemon.inspector;
   const from = { frame: frameOf(source.state), startedMs: site.now() };
   const common = { clock: { now: site.now, after: () => () => {} }, run: '', title: '', source: '', pack: deflated, from };
-  const sides = [{}, { isQuiet }].map((options) => ({
-    feed: createFeed({ ...common, routine: source.routine, ...options }) as Feed | null,
-    busyMs: 0,
-  }));
+  let feed: Feed | null = createFeed({ ...common, routine: source.routine, isQuiet });
+  let busyMs = 0;
   const stop = source.read(
     (event) => {
-      for (const side of event.seq % 2 === 0 ? sides : sides.toReversed()) {
-        const startedMs = performance.now();
-        side.feed?.replay(event);
-        side.busyMs += performance.now() - startedMs;
-      }
+      const startedMs = performance.now();
+      feed?.replay(event);
+      busyMs += performance.now() - startedMs;
     },
     () => {},
   );
   for (let minute = 0; minute < quietHours * 60; minute += 1) await site.world.run(60_000);
   stop();
-  const results = [];
-  for (const side of sides) {
-    const hours = (site.now() - (side.feed?.frameAt(side.feed.oldestSeq())?.atMs ?? 0)) / hourMs;
-    const heldBytes = await usedBytes();
-    side.feed = null;
-    results.push({ hours, kb: (heldBytes - (await usedBytes())) / 1_000, busyMs: side.busyMs });
-  }
-  const [before, now] = results;
-  if (before === undefined || now === undefined) return [];
-  const both = (key: keyof typeof now, unit: string): string =>
-    `${now[key].toFixed(1)} ${unit}; without summaries ${before[key].toFixed(1)}`;
+  const hours = (site.now() - (feed.frameAt(feed.oldestSeq())?.atMs ?? NaN)) / hourMs;
+  const heldBytes = await usedBytes();
+  feed = null;
+  const kb = (heldBytes - (await usedBytes())) / 1_000;
   return [
-    { what: 'A quiet timeline reaches back', measured: both('hours', 'h'), ratio: now.hours / Math.min(24, quietHours - 1), atLeast: 1 },
-    { what: 'Its memory', measured: both('kb', 'kB'), figure: ['incidents.memory', now.kb / before.kb] },
-    { what: 'Its CPU time', measured: both('busyMs', 'ms'), figure: ['incidents.cpu', now.busyMs / before.busyMs] },
+    { what: 'A quiet timeline reaches back', measured: `${hours.toFixed(1)} h`, ratio: hours / Math.min(24, quietHours - 1), atLeast: 1 },
+    { what: 'Its memory', measured: `${kb.toFixed(0)} kB` },
+    { what: 'Its CPU time', measured: `${busyMs.toFixed(0)} ms` },
   ];
 }
 

@@ -23,7 +23,7 @@ if (!isMainThread) {
 const children = 999;
 const eventsPerRound = 5_000;
 const rounds = 9;
-/** The most overhead, in multiples of an event without an inspector. 0.4.0 has 2.3 to 3.7. */
+/** The most overhead, in multiples of an event without an inspector. Runs vary between 2.1 and 3.7. */
 const maxOverhead = 4.5;
 
 const clock: Clock = {

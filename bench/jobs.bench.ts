@@ -9,21 +9,26 @@ import { readClusterFiles, socketPath } from '../src/targets/local/access/cluste
 import { command } from '../src/util/process.ts';
 import { provideWheels } from '../test/fixtures/wheels.ts';
 import { writeNotebook } from '../test/support/job-notebooks.ts';
+import { comparedRow } from './compare.ts';
 import { spread, withCluster } from './own-cluster.ts';
+import { selectParts } from './parts.ts';
+import { roundsOr } from './rounds.ts';
 import type { Row } from './run.ts';
 
-const rounds = Number(process.env['REGENT_ROUNDS'] ?? 5);
+const rounds = roundsOr(6);
+const partNames = ['papermill', 'lateness', 'idle'] as const;
 const idleJobs = 1_000;
 const idleSampleMs = 12_000 * rounds;
 const cells = ['n = 1', 'import math', ...Array.from({ length: 8 }, (_, k) => `print(math.factorial(n + ${k}))`)];
 const asRun = ['/usr/lib/regent/expendable', 'env', 'HOME=/shared/home', 'REGENT_JOB=papermill', 'PYTHONPATH=/scratch/papermill'];
 
 export default async function measure(): Promise<readonly Row[]> {
+  const parts = selectParts(new Map(partNames.map((part) => [part, part])));
   const wheels = await provideWheels('papermill');
-  return withCluster(({ name }) => measureOn(name, wheels));
+  return withCluster(({ name }) => measureOn(name, wheels, parts));
 }
 
-export async function measureOn(name: string, wheels: string): Promise<readonly Row[]> {
+async function measureOn(name: string, wheels: string, parts: readonly (typeof partNames)[number][]): Promise<readonly Row[]> {
   const api = new ApiClient({ socket: socketPath(name) });
   const docker = (...args: string[]) =>
     command('docker', ['-H', readClusterFiles(name).cluster.dockerHost, ...args], { timeoutMs: 300_000 });
@@ -42,10 +47,10 @@ export async function measureOn(name: string, wheels: string): Promise<readonly 
   }
 
   async function againstPapermill(): Promise<readonly Row[]> {
-    const [own, theirs] = [[] as number[], [] as number[]];
+    const own: number[] = [];
+    const theirs: number[] = [];
     const prepared = new Set<string>();
-    await add('short', null);
-    // The first round compiles bytecode and fills caches.
+    // The first round compiles bytecode and fills caches. The job always goes first, because papermill must use its container.
     for (let round = -1; round < rounds; round += 1) {
       const { number } = (await api.call(jobRoutes.run, { job: 'short' })).run;
       const { taskId, startedMs, endedMs } = await ended('short', (run) => run.number === number);
@@ -70,11 +75,7 @@ export async function measureOn(name: string, wheels: string): Promise<readonly 
       own.push((endedMs ?? NaN) - (startedMs ?? NaN));
       theirs.push(papermillMs);
     }
-    const [job, baseline] = [spread(own), spread(theirs)];
-    return [
-      { what: 'A short notebook under papermill', measured: baseline.text },
-      { what: 'The same as a job', measured: job.text, ratio: baseline.medianMs / job.medianMs, atLeast: 1 / 1.2 },
-    ];
+    return [comparedRow({ what: 'A short notebook', limits: 'jobs.run' }, theirs, own)];
   }
 
   async function lateness(what: string, targetMs: number, killsLeader: boolean): Promise<Row> {
@@ -86,7 +87,14 @@ export async function measureOn(name: string, wheels: string): Promise<readonly 
       if (killsLeader) await docker('kill', leader);
       lateMs.push(((await ended('minutely', (run) => run.dueMs === dueMs)).startedMs ?? NaN) - dueMs);
     }
-    return { what, measured: spread(lateMs).text, ratio: targetMs / Math.max(...lateMs), atLeast: 1 };
+    const measured = spread(lateMs).text;
+    return {
+      what: `${what}; limit ${targetMs} ms`,
+      measured,
+      cells: [what, '', measured],
+      ratio: targetMs / Math.max(...lateMs),
+      atLeast: 1,
+    };
   }
 
   /** Containers do nothing for an idle job, so only the daemon is sampled. */
@@ -105,17 +113,24 @@ export async function measureOn(name: string, wheels: string): Promise<readonly 
   }
 
   await asUser(await idOf((await healthy()).leader), 'sh', '-c', writeNotebook('short.ipynb', ...cells));
-  const rows = [...(await againstPapermill())];
-  await add('minutely', '* * * * *');
-  rows.push(await lateness('From its due time to the start of a run; target 2 s', 2_000, false));
-  rows.push(await lateness('The same with the leader killed just before; target 5 s', 5_000, true));
-  await api.call(jobRoutes.remove, { job: 'minutely' });
-
-  const without = await daemonPercent();
-  await addIdleJobs(api, (script) => healthy().then(async ({ leader }) => asUser(await idOf(leader), 'python3', '-c', script)));
-  const added = (await daemonPercent()) - without;
-  const measured = `${added.toFixed(2)} % (without: ${without.toFixed(2)} %)`;
-  return [...rows, { what: `${idleJobs} idle jobs add; target 1 % of a core`, measured, ratio: Number(added < 1), atLeast: 1 }];
+  await add('short', null);
+  const rows: Row[] = [];
+  if (parts.includes('papermill')) rows.push(...(await againstPapermill()));
+  if (parts.includes('lateness')) {
+    await add('minutely', '* * * * *');
+    rows.push(await lateness('From its due time to the start of a run', 2_000, false));
+    rows.push(await lateness('The same with the leader killed just before', 5_000, true));
+    await api.call(jobRoutes.remove, { job: 'minutely' });
+  }
+  if (parts.includes('idle')) {
+    const without = await daemonPercent();
+    await addIdleJobs(api, (script) => healthy().then(async ({ leader }) => asUser(await idOf(leader), 'python3', '-c', script)));
+    const added = (await daemonPercent()) - without;
+    const what = `CPU time that ${idleJobs} idle jobs add`;
+    const measured = `${added.toFixed(2)} % of a core (without: ${without.toFixed(2)} %)`;
+    rows.push({ what: `${what}; limit 1 %`, measured, cells: [what, '', measured], ratio: Number(added < 1), atLeast: 1 });
+  }
+  return rows;
 }
 
 /** Each `add` starts a process that checks the notebook, so the copies of one job are committed directly. The daemon then reloads. */

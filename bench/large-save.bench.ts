@@ -2,9 +2,10 @@
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { spread, withCluster, type OwnCluster } from './own-cluster.ts';
+import { roundsOr } from './rounds.ts';
 import type { Row } from './run.ts';
 
-const rounds = Number(process.env['REGENT_ROUNDS'] ?? 5);
+const rounds = roundsOr(5);
 const [smallMb, largeMb] = [5, 50];
 const allowedRatio = 12;
 const outputBytes = 500_000;

@@ -5,15 +5,15 @@ import { text } from 'node:stream/consumers';
 import { setTimeout as pause } from 'node:timers/promises';
 import { Client } from '../test/jupyter/features/users/client.ts';
 import { deferCleanup } from './cleanup.ts';
+import { comparedRow } from './compare.ts';
 import { freePort } from './free-port.ts';
-import type { LimitName } from './goals.ts';
-import { median } from './median.ts';
 import { launch } from './own-cluster.ts';
+import { roundsOr, takeTurns } from './rounds.ts';
 import type { Row } from './run.ts';
 import { docker } from './swarm.ts';
 import { untilCellRuns } from './until-cell-runs.ts';
 
-const rounds = Number(process.env['REGENT_BENCH_ROUNDS'] ?? 8);
+const rounds = roundsOr(8);
 const turnMs = 2_000;
 const guessers = 16;
 /** A cluster does some of its work after a failover, which must not slow the other one. */
@@ -32,34 +32,19 @@ interface Side {
 
 export default async function measure(): Promise<readonly Row[]> {
   using cleanup = new DisposableStack();
-  const [shared, personal] = [await start(cleanup, false), await start(cleanup, true)];
-  const [token, login, guessed]: [number[], number[], number[]] = [[], [], []];
-  const [tokenFailover, loginFailover]: [number[], number[]] = [[], []];
-  await alternate(4 * rounds, [
-    async () => token.push(await timeRequests(shared)),
-    async () => login.push(await timeRequests(personal)),
-    async () => guessed.push(await whileGuessing(personal, () => timeRequests(personal))),
+  const shared = await start(cleanup, false);
+  const personal = await start(cleanup, true);
+  const [token = [], login = [], guessed = []] = await takeTurns(4 * rounds, [
+    () => timeRequests(shared),
+    () => timeRequests(personal),
+    () => whileGuessing(personal, () => timeRequests(personal)),
   ]);
-  await alternate(rounds, [
-    async () => tokenFailover.push(await timeFailover(shared)),
-    async () => loginFailover.push(await timeFailover(personal)),
-  ]);
-  const row = (what: string, samples: number[], baseline?: number[], limit?: LimitName): Row => {
-    const measured = `${median(samples).toFixed(2)} ms`;
-    const slowdown = median(samples) / median(baseline ?? []);
-    return limit === undefined ? { what, measured } : { what, measured, ratio: 1 / slowdown, figure: [limit, slowdown] };
-  };
+  const [tokenFailover = [], loginFailover = []] = await takeTurns(rounds, [() => timeFailover(shared), () => timeFailover(personal)]);
   return [
-    row('A request with the token', token),
-    row('Logged in', login, token, 'logins.request'),
-    row(`Logged in, while ${guessers} clients guess passwords`, guessed, token, 'logins.guessing'),
-    row('A killed leader, until a cell runs, with the token', tokenFailover),
-    row('With logins', loginFailover, tokenFailover, 'logins.failover'),
+    comparedRow({ what: 'A request', unit: 'µs' }, token, login),
+    comparedRow({ what: `A request while ${guessers} clients guess passwords`, unit: 'µs' }, token, guessed),
+    comparedRow({ what: 'A killed leader, until a cell runs' }, tokenFailover, loginFailover),
   ];
-}
-
-async function alternate(count: number, turns: readonly (() => Promise<unknown>)[]): Promise<void> {
-  for (let round = 0; round < count; round += 1) for (const turn of round % 2 === 0 ? turns : turns.toReversed()) await turn();
 }
 
 async function start(cleanup: DisposableStack, hasLogins: boolean): Promise<Side> {
@@ -78,7 +63,7 @@ async function start(cleanup: DisposableStack, hasLogins: boolean): Promise<Side
   return { name, port, dockerHost, regent, token, headers: { cookie: client.cookieHeader, authorization: `token ${token}` } };
 }
 
-/** The mean time of Jupyter's cheapest request, in which the login has the largest share. A median would hide the stalls. */
+/** Resolves to the mean microseconds of Jupyter's cheapest request, in which the login has the largest share. A median would hide the stalls. */
 async function timeRequests({ port, headers }: Side): Promise<number> {
   const agent = new Agent({ keepAlive: true });
   const beganMs = performance.now();
@@ -93,7 +78,7 @@ async function timeRequests({ port, headers }: Side): Promise<number> {
     );
   const tookMs = performance.now() - beganMs;
   agent.destroy();
-  return tookMs / count;
+  return (1_000 * tookMs) / count;
 }
 
 let guesses = 0;

@@ -13,8 +13,10 @@ export function regent(...args: readonly string[]): string {
   return launch(launcher, args);
 }
 
+/** Runs a checkout's launcher. Another checkout uses its own cache. */
 export function launch(program: string, args: readonly string[]): string {
-  return execFileSync(program, args, { encoding: 'utf8', stdio: ['ignore', 'pipe', 'inherit'] });
+  const env = program === launcher ? process.env : { ...process.env, REGENT_CACHE: undefined };
+  return execFileSync(program, args, { env, encoding: 'utf8', stdio: ['ignore', 'pipe', 'inherit'] });
 }
 
 export interface OwnCluster {
@@ -34,8 +36,8 @@ export async function withCluster<T>(work: (cluster: OwnCluster) => Promise<T>, 
 }
 
 /** Formats the median, minimum and maximum as `800 ms (700–950)`. */
-export function spread(ms: readonly number[]): { readonly medianMs: number; readonly text: string } {
+export function spread(ms: readonly number[], unit = 'ms'): { readonly medianMs: number; readonly text: string } {
   const sorted = ms.toSorted((a, b) => a - b).map(Math.round);
   const medianMs = Math.round(median(ms));
-  return { medianMs, text: `${medianMs} ms${sorted[0] === sorted.at(-1) ? '' : ` (${sorted[0]}–${sorted.at(-1)})`}` };
+  return { medianMs, text: `${medianMs} ${unit}${sorted[0] === sorted.at(-1) ? '' : ` (${sorted[0]}–${sorted.at(-1)})`}` };
 }

@@ -4,7 +4,6 @@
  */
 import { globSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { describeGoal } from './goals.ts';
 import type { Row } from './run.ts';
 
 const root = join(import.meta.dirname, '..');
@@ -14,26 +13,27 @@ function cellsOf({ what, measured, ratio, cells }: Row): readonly string[] {
   return cells ?? [what, measured, ratio === undefined ? '' : (1 / ratio).toFixed(2)];
 }
 
-const goalCell = ({ figure }: Row): string => (figure === undefined ? '' : describeGoal(figure).replace('missed', '**missed**'));
+const subjectOf = (line: string): string | undefined => line.split(' | ')[0];
 
 /**
- * Replaces the rows of the benchmark's tables. A table whose heading has fewer columns omits the last cells, such as the ratio. If its last
- * column is `Goal`, that gets each goal and whether it is met.
+ * Puts the rows into the benchmark's tables. A table whose heading has fewer columns omits the last cells, such as the ratio.
+ * @param isPartial whether only some parts ran. Each row then replaces the one with the same first cell, and the others stay.
  */
-export function withRows(page: string, name: string, rows: readonly Row[]): string {
-  const table = new RegExp(`(<!-- npm run bench -- ${name} -->\\n\\n\\|.*\\n(\\|.*\\n))(?:\\|.*\\n)*`, 'g');
-  return page.replaceAll(table, (_, heading: string, rule: string) => {
-    const columns = rule.split(' | ').length;
-    const cellsIn = (row: Row): readonly string[] =>
-      heading.includes('| Goal |\n') ? [...cellsOf(row).slice(0, columns - 1), goalCell(row)] : cellsOf(row).slice(0, columns);
-    return heading + rows.map((row) => `| ${cellsIn(row).join(' | ')} |\n`).join('');
+export function withRows(page: string, name: string, rows: readonly Row[], isPartial = false): string {
+  const table = new RegExp(`(<!-- npm run bench -- ${name} -->\\n\\n\\|.*\\n(\\|.*\\n))((?:\\|.*\\n)*)`, 'g');
+  return page.replaceAll(table, (_, heading: string, rule: string, body: string) => {
+    const columns = rule.split(' | ');
+    const measured = rows.map(cellsOf).map((cells) => `| ${columns.map((_rule, k) => cells[k] ?? '').join(' | ')} |\n`);
+    const kept = isPartial ? (body.match(/.*\n/g) ?? []) : [];
+    const lines = new Map([...kept, ...measured].map((line) => [subjectOf(line), line]));
+    return heading + [...lines.values()].join('');
   });
 }
 
-export function writeRows(name: string, rows: readonly Row[]): void {
+export function writeRows(name: string, rows: readonly Row[], isPartial: boolean): void {
   for (const file of globSync(['README*.md', 'docs/**/*.md'], { cwd: root })) {
     const text = readFileSync(join(root, file), 'utf8');
-    const updated = withRows(text, name, rows);
+    const updated = withRows(text, name, rows, isPartial);
     if (updated !== text) writeFileSync(join(root, file), updated);
   }
 }

@@ -1,8 +1,16 @@
 /** Lets REGENT_BENCH_PARTS select among the parts of a benchmark. */
 import assert from 'node:assert/strict';
 
-/** Returns the parts that the comma-separated list names, or all of them if there is no list. */
-export function selectParts<Part>(parts: ReadonlyMap<string, Part>, list = process.env['REGENT_BENCH_PARTS']): readonly Part[] {
+/** The comma-separated names of the parts to run, or `all`. */
+export const requestedParts: string | undefined = process.env['REGENT_BENCH_PARTS'];
+
+/** Returns the parts that the list names, in the benchmark's own order. */
+export function selectParts<Part>(parts: ReadonlyMap<string, Part>, list = requestedParts ?? 'all'): readonly Part[] {
   const known = [...parts.keys()];
-  return (list?.split(',') ?? known).map((name) => parts.get(name) ?? assert.fail(`REGENT_BENCH_PARTS takes ${known.join(',')}`));
+  const names = list === 'all' ? known : list.split(',');
+  assert.ok(
+    names.every((name) => parts.has(name)),
+    `REGENT_BENCH_PARTS takes ${known.join(',')} or all`,
+  );
+  return [...parts].filter(([name]) => names.includes(name)).map(([, part]) => part);
 }

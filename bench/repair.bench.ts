@@ -5,13 +5,15 @@
 import { execFile } from 'node:child_process';
 import { setTimeout as pause } from 'node:timers/promises';
 import { promisify } from 'node:util';
+import { comparedRow } from './compare.ts';
 import { takeEqualWeight } from './equal-weight.ts';
-import { regent, spread, withCluster } from './own-cluster.ts';
+import { regent, withCluster } from './own-cluster.ts';
 import { PlainCluster } from './plain-cluster.ts';
 import { ElectionError, timeRepair } from './repair-observer.ts';
+import { inOrderOf, roundsOr } from './rounds.ts';
 import type { Row } from './run.ts';
 
-const rounds = 9;
+const rounds = roundsOr(9);
 /** etcd refuses membership changes until all members have been connected for 5 s. Regent also starts a standby Jupyter in this time. */
 const restMs = 6_000;
 
@@ -23,27 +25,25 @@ export default function measure(): Promise<readonly Row[]> {
     const ours: number[] = [];
     const theirs: number[] = [];
     for (let round = 0; ours.length < rounds; round += 1) {
-      // Waits until the cluster is healthy.
-      regent('up', '--name', name, '--json', '--quiet');
-      await pause(restMs);
+      const turns = {
+        script: () => timeRepair(plain.dockerHost, round, ({ address }) => plain.replace(address)),
+        regent: () => timeRepair(dockerHost, round, ({ id }) => promisify(execFile)('docker', ['-H', dockerHost, 'kill', id])),
+      };
+      const tookMs = { script: NaN, regent: NaN };
       try {
-        const scriptMs = await timeRepair(plain.dockerHost, round, ({ address }) => plain.replace(address));
-        ours.push(await timeRepair(dockerHost, round, ({ id }) => promisify(execFile)('docker', ['-H', dockerHost, 'kill', id])));
-        theirs.push(scriptMs);
+        for (const side of inOrderOf(round, ['script', 'regent'] as const)) {
+          // Waits until the cluster is healthy.
+          regent('up', '--name', name, '--json', '--quiet');
+          await pause(restMs);
+          tookMs[side] = await turns[side]();
+        }
+        ours.push(tookMs.regent);
+        theirs.push(tookMs.script);
       } catch (error) {
         if (!(error instanceof ElectionError) || round - ours.length >= rounds) throw error;
         process.stderr.write(`round ${round + 1} is discarded on both sides: ${error.message}\n`);
       }
     }
-    const [regents, scripts] = [spread(ours), spread(theirs)];
-    return [
-      { what: `Script, ${rounds} rounds`, measured: scripts.text },
-      {
-        what: `Regent, ${rounds} rounds`,
-        measured: regents.text,
-        ratio: scripts.medianMs / regents.medianMs,
-        figure: ['repair.follower', regents.medianMs / scripts.medianMs],
-      },
-    ];
+    return [comparedRow({ what: 'Replace a follower', limits: 'repair.follower' }, theirs, ours)];
   });
 }

@@ -7,11 +7,13 @@ import { once } from 'node:events';
 import { globSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { describeGoal, describeGuard, passesGuard, type Figure } from './goals.ts';
+import { describeVerdict, passesGuard, type Figure } from './goals.ts';
 import { writeRows } from './pages.ts';
+import { requestedParts } from './parts.ts';
 
 /** One line of the table. */
 export interface Row {
+  /** Identifies the row in the docs, so it is unique in its benchmark and does not name the number of rounds. */
   readonly what: string;
   /** The measurement, with its unit. */
   readonly measured: string;
@@ -76,7 +78,7 @@ async function runOne(file: string, updatesDocs: boolean): Promise<void> {
     if (hasRegressed(row)) process.exitCode = 1;
     process.stdout.write(`  ${row.what.padEnd(width)}  ${row.measured.padStart(18)}   ${verdict(row)}`.trimEnd().concat('\n'));
   }
-  if (updatesDocs) writeRows(basename(file, '.bench.ts'), rows);
+  if (updatesDocs) writeRows(basename(file, '.bench.ts'), rows, (requestedParts ?? 'all') !== 'all');
 }
 
 export function hasRegressed({ figure, ratio, atLeast }: Row): boolean {
@@ -85,7 +87,7 @@ export function hasRegressed({ figure, ratio, atLeast }: Row): boolean {
 
 function verdict(row: Row): string {
   const { figure, ratio, atLeast } = row;
-  if (figure !== undefined) return `goal ${describeGoal(figure)}; guard ${describeGuard(figure)}`;
+  if (figure !== undefined) return describeVerdict(figure);
   if (ratio === undefined) return '';
   if (atLeast === undefined) return `${ratio.toFixed(2)} ×`;
   return `${ratio.toFixed(2)} ×, at least ${Number(atLeast.toFixed(2))} ×: ${hasRegressed(row) ? 'FAILED' : 'passed'}`;

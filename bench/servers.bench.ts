@@ -6,14 +6,12 @@ import { withDeployment, type Deployed } from './deployed.ts';
 import type { LimitName } from './goals.ts';
 import { spread } from './own-cluster.ts';
 import { selectParts } from './parts.ts';
-import { withReferenceCluster } from './reference-cluster.ts';
+import { roundsOr } from './rounds.ts';
 import type { Row } from './run.ts';
 import { cutWorstHost, killLeader, settleMs } from './server-faults.ts';
 
-const rounds = Number(process.env['REGENT_BENCH_ROUNDS'] ?? 5);
+const rounds = roundsOr(5);
 const outageMinutes = 5;
-const killedLeaderLimits: LimitName =
-  process.env['REGENT_TEST_MESOS'] === undefined ? 'servers.killedLeaderOnStandIn' : 'servers.killedLeader';
 
 export const parts = new Map([
   ['deploy', repeatDeploy],
@@ -24,7 +22,6 @@ export const parts = new Map([
 
 export default function measure(): Promise<readonly Row[]> {
   const selected = selectParts(parts);
-  assert.ok(Number.isInteger(rounds) && rounds > 0, 'REGENT_BENCH_ROUNDS takes a positive number');
   return withDeployment(async (deployed) => {
     const rows: Row[] = [];
     for (const part of selected) rows.push(...(await part(deployed)));
@@ -69,25 +66,15 @@ async function cutPower({ cluster, client }: Deployed): Promise<readonly Row[]> 
   await cluster.redundant();
   await cluster.verify();
   return [
-    inSeconds(`${rounds} power cuts, until a save succeeds and a cell runs`, usableMs, 'servers.usable'),
-    inSeconds('The same, until three voters', votersMs, 'servers.voters'),
+    inSeconds('A power cut, until a save succeeds and a cell runs', usableMs, 'servers.usable'),
+    inSeconds('A power cut, until three voters', votersMs, 'servers.voters'),
   ];
 }
 
-function killLeaders({ cluster, client }: Deployed): Promise<readonly Row[]> {
-  return withReferenceCluster(async (reference) => {
-    const localMs: number[] = [];
-    const deployedMs: number[] = [];
-    for (let round = 0; round < rounds; round += 1) {
-      localMs.push(await killLeader(reference.client, reference.healthy));
-      deployedMs.push(await killLeader(client, () => cluster.healthy()));
-    }
-    const [local, deployed] = [spread(localMs), spread(deployedMs)];
-    return [
-      { what: `${rounds} killed leaders of a local cluster, until a save succeeds and a cell runs`, measured: local.text },
-      { what: 'The same on three servers', measured: deployed.text, figure: [killedLeaderLimits, deployed.medianMs / local.medianMs] },
-    ];
-  });
+async function killLeaders({ cluster, client }: Deployed): Promise<readonly Row[]> {
+  const samples: number[] = [];
+  for (let round = 0; round < rounds; round += 1) samples.push(await killLeader(client, () => cluster.healthy()));
+  return [{ what: 'A killed leader, until a save succeeds and a cell runs', measured: spread(samples).text }];
 }
 
 async function stopInfraEtcd({ cluster, client }: Deployed): Promise<readonly Row[]> {

@@ -1,29 +1,20 @@
-/** A file that is written in pieces of 8 kB on a local cluster, with `share-cache: 1s` against `on`. */
-import { JupyterClient } from '../test/servers/hosts/site/jupyter-client.ts';
-import { loadJobs, sizes, slowdown } from './everyday/jobs.ts';
-import { regent, spread, withCluster } from './own-cluster.ts';
+/** A file that is written in small pieces on a local cluster, against plain JupyterLab. REGENT_BENCH_PARTS selects the share's cache. */
+import { compare } from './compare.ts';
+import { withPlainAndCluster } from './everyday/plain.ts';
+import { smallWrites } from './everyday/workloads.ts';
+import { selectParts } from './parts.ts';
 import type { Row } from './run.ts';
 
-const writtenMb = 40;
+const parts = new Map([
+  ['default', { what: 'The default cache', options: [] }],
+  ['1s', { what: '`share-cache: 1s`', options: ['--share-cache', '1s'] }],
+]);
 
-export default function measure(): Promise<readonly Row[]> {
-  return withCluster(async ({ name, jupyterUrl }) => {
-    const cached = spread(await timeWrites(jupyterUrl));
-    regent('down', '--name', name, '--quiet');
-    regent('up', '--name', name, '--listen', new URL(jupyterUrl).host, '--share-cache', '1s', '--quiet');
-    const behind = spread(await timeWrites(jupyterUrl));
-    const ratio = behind.medianMs / cached.medianMs;
-    return [
-      { what: `${writtenMb} MB in pieces of 8 kB, \`share-cache: on\``, measured: cached.text },
-      { what: 'The same with `1s`', measured: behind.text, ratio: 1 / ratio, figure: ['small-writes.local', ratio] },
-    ];
-  });
-}
-
-async function timeWrites(jupyterUrl: string): Promise<number[]> {
-  await using client = await JupyterClient.open(process.pid, jupyterUrl, { slowdown });
-  const call = await loadJobs(client);
-  const samples: number[] = [];
-  for (let round = 0; round < sizes.rounds; round += 1) samples.push((await call(`write_in_pieces(${writtenMb})`))['pieces'] ?? Number.NaN);
-  return samples;
+export default async function measure(): Promise<readonly Row[]> {
+  const rows: Row[] = [];
+  for (const { what, options } of selectParts(parts)) {
+    const workload = { ...smallWrites, subjects: { pieces: { what } } };
+    rows.push(...(await withPlainAndCluster(options, (servers) => compare(workload, servers, () => 'small-writes.local'))));
+  }
+  return rows;
 }

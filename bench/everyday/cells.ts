@@ -8,7 +8,6 @@ import type { JupyterClient } from '../../test/servers/hosts/site/jupyter-client
 
 export const cellsPerSample = 20;
 export const printedLines = 100_000;
-const samplesPerRound = 3;
 /** Jupyter drops output above 1 MB per second, averaged over 3 s. */
 const pauseMs = 1_000;
 
@@ -18,27 +17,28 @@ interface Message {
   readonly content: { readonly text?: string; readonly execution_state?: string };
 }
 
-/** Resolves to milliseconds. The notebook at `path` has the cells `cell-0`, `cell-1` and so on. */
-export async function timeCells(client: JupyterClient, path: string, rounds: number): Promise<Record<'cell' | 'print', number[]>> {
+/** Opens a session, and resolves to a function that times its cells. The notebook has the cells `cell-0`, `cell-1` and so on. */
+export async function openCells(
+  client: JupyterClient,
+  path: string,
+  cleanup: AsyncDisposableStack,
+): Promise<() => Promise<Record<'cell' | 'print', number>>> {
   const session = await client.request('POST', '/api/sessions', { path, name: path, type: 'notebook', kernel: { name: 'python3' } });
   const { id, kernel } = JSON.parse(String(session)) as { id: string; kernel: { id: string } };
-  await using cleanup = new AsyncDisposableStack();
   // A later failover would restart this kernel, which takes the spare from the kernel that is timed.
   cleanup.defer(async () => void (await client.request('DELETE', `/api/sessions/${id}`)));
   const socket = cleanup.adopt(await client.connectToKernel(kernel.id), (open) => open.close());
   await execute(socket, 'cell-0', 'pass');
-  const [cell, print]: [number[], number[]] = [[], []];
-  for (let sample = 0; sample < rounds * samplesPerRound; sample += 1) {
+  return async () => {
     await delay(pauseMs);
     const startMs = performance.now();
     for (let k = 0; k < cellsPerSample; k += 1) assert.equal(await execute(socket, `cell-${k}`, `print(${k})`), `${k}\n`);
     const middleMs = performance.now();
     const output = await execute(socket, 'cell-0', `for line in range(${printedLines}): print(line)`);
-    print.push(performance.now() - middleMs);
-    cell.push(middleMs - startMs);
+    const print = performance.now() - middleMs;
     assert.equal(output.split('\n').length - 1, printedLines);
-  }
-  return { cell, print };
+    return { cell: middleMs - startMs, print };
+  };
 }
 
 async function execute(socket: WebSocket, cellId: string, code: string): Promise<string> {

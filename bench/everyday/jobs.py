@@ -78,7 +78,7 @@ def remove_repository() -> Times:
 
 
 def create_folder(files: int) -> Times:
-    os.mkdir("many")
+    os.makedirs("many", exist_ok=True)
     with ThreadPoolExecutor(4) as pool:
         list(pool.map(lambda number: os.close(os.open(f"many/{number}.csv", os.O_CREAT, 0o644)), range(files)))
     return {}

@@ -6,11 +6,21 @@ import { NodeRoot } from '../../test/contract/ports/real-node.ts';
 import { JupyterClient } from '../../test/servers/hosts/site/jupyter-client.ts';
 import { closeInput, Namespace } from '../../test/servers/hosts/site/namespace.ts';
 import { until } from '../../test/support/deadline.ts';
-import { slowdown, timeJobs, type Samples } from './jobs.ts';
+import { withCluster } from '../own-cluster.ts';
+import { slowdown } from './jobs.ts';
+import type { Server } from './workloads.ts';
 
-export const timePlainJupyter = (): Promise<Samples> => withPlainJupyter(timeJobs);
+export type Servers = readonly [plain: Server, regent: Server];
 
-export async function withPlainJupyter<T>(use: (client: JupyterClient) => Promise<T>): Promise<T> {
+/** Runs plain JupyterLab beside a local cluster, which `up` starts with the given options. */
+export function withPlainAndCluster<T>(options: readonly string[], use: (servers: Servers) => Promise<T>): Promise<T> {
+  return withCluster(async ({ jupyterUrl }) => {
+    await using client = await JupyterClient.open(process.pid, jupyterUrl, { slowdown });
+    return await withPlainJupyter((plain) => use([{ client: plain }, { client }]));
+  }, options);
+}
+
+async function withPlainJupyter<T>(use: (client: JupyterClient) => Promise<T>): Promise<T> {
   await using cleanup = new AsyncDisposableStack();
   // /tmp may be a tmpfs.
   const work = cleanup.use(mkdtempDisposableSync('/var/tmp/regent-plain-'));

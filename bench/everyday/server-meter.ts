@@ -1,12 +1,10 @@
 /** What a job costs on test hosts, besides time. */
 import { readFileSync } from 'node:fs';
-import { readFile } from 'node:fs/promises';
-import { join } from 'node:path';
-import { volume } from '../../src/provision/bricks.ts';
 import { glusterLayout } from '../../src/targets/servers/parts/gluster/layout.ts';
 import { hostPaths } from '../../src/targets/servers/paths.ts';
 import { command } from '../../src/util/process.ts';
 import type { DeployedCluster } from '../../test/servers/hosts/site/deployed-cluster.ts';
+import { requestsSent } from '../share-requests.ts';
 
 export interface Counters {
   /** Sent to the three bricks by the client of Jupyter's host. */
@@ -21,15 +19,13 @@ const sum = (values: readonly (string | number | undefined)[]): number => values
 /** User and system time, from files of the form /proc/PID/stat. */
 const ticksIn = (files: readonly string[]): number => sum(files.flatMap((file) => readFileSync(file, 'utf8').split(' ').slice(13, 15)));
 
-/** The result reads the counters, which only grow while no fault strikes. */
-export async function meterOf(cluster: DeployedCluster): Promise<() => Promise<Counters>> {
+/** Resolves to a function that reads the counters, which only grow while no fault strikes. */
+export async function meterOf(cluster: DeployedCluster): Promise<() => Counters> {
   const { containers, leader } = await cluster.healthy();
   const agent = containers.find(({ taskId }) => taskId === leader)?.agent;
   const { servers } = cluster.site;
-  const graph = join(glusterLayout(hostPaths(cluster.name)).share, '.meta/graphs/active');
-  const clients = servers
-    .filter(({ name }) => name === agent)
-    .flatMap(({ host }) => [0, 1, 2].map((brick) => host.path(join(graph, `${volume}-client-${brick}/private`))));
+  const { share } = glusterLayout(hostPaths(cluster.name));
+  const mounts = servers.filter(({ name }) => name === agent).map(({ host }) => host.path(share));
   const tunnels = await Promise.all(
     servers.map(
       async ({ host }) =>
@@ -39,12 +35,11 @@ export async function meterOf(cluster: DeployedCluster): Promise<() => Promise<C
   // Loops at idle priority, which keep the CPUs awake, are not part of a job.
   const processes = await command('ps', ['-e', '-o', 'pid=,cls=']);
   const loops = [...processes.matchAll(/(\d+) +IDL/g)].map(([, pid]) => `/proc/${pid}/stat`);
-  return async () => {
-    const states = await Promise.all(clients.map((file) => readFile(file, 'utf8')));
+  return () => {
     // The fields are user, nice, system, idle, iowait, irq and softirq.
     const machine = readFileSync('/proc/stat', 'utf8').split(/\s+/).slice(1, 8);
     return {
-      requests: sum(states.map((state) => /^msgs_sent = (\d+)/m.exec(state)?.[1])),
+      requests: sum(mounts.map(requestsSent)),
       wireguardTicks: ticksIn(tunnels.flat()),
       busyTicks: sum(machine.toSpliced(3, 2)) - ticksIn(loops),
     };

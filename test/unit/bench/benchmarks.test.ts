@@ -3,12 +3,14 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { tableOf } from '../../../bench/everyday/table.ts';
+import { compare, comparedRow } from '../../../bench/compare.ts';
 import { fixedWorkload } from '../../../bench/fixed-workload.ts';
-import { describeGoal, limits } from '../../../bench/goals.ts';
+import { describeVerdict, limits } from '../../../bench/goals.ts';
 import { median } from '../../../bench/median.ts';
 import { selectParts } from '../../../bench/parts.ts';
+import { describeRatio, ratioOf } from '../../../bench/ratio.ts';
 import { chooseFollower, isRepaired, type Observation } from '../../../bench/repair-condition.ts';
+import { roundsOr } from '../../../bench/rounds.ts';
 import { hasRegressed } from '../../../bench/run.ts';
 
 test('the median of an even number of values lies between the middle two', () => {
@@ -49,35 +51,72 @@ test('a repair ends when three voters without the killed member all have the new
     assert.ok(!isRepaired(observation, killed), why);
 });
 
-test('the everyday table compares each job with its own baseline', () => {
-  const rows = tableOf({
-    plain: { save: [10], status: [1] },
-    previous: { save: [90], status: [800] },
-    current: { save: [20], status: [100], idleList: [5] },
-  });
-  const find = (what: string): unknown[] => rows.filter((row) => row.what.startsWith(what)).map(({ figure }) => figure);
-  assert.deepEqual(
-    [find('Save'), find('`git status`'), find('The listing')],
-    [[['everyday.save', 2]], [['everyday.status', 1 / 8]], [undefined]],
-  );
+test('the confidence interval has the ranks of the sign test, and reports a confidence below 95 %', () => {
+  const ofRanks = (length: number): string => {
+    const ranks = Array.from({ length }, (_, k) => length - k);
+    return describeRatio(
+      ratioOf(
+        ranks,
+        ranks.map(() => 1),
+      ),
+    );
+  };
+  assert.deepEqual([3, 6, 9, 20, 100].map(ofRanks), [
+    '2.00 (1.00–3.00, only 75 % confidence)',
+    '3.50 (1.00–6.00)',
+    '5.00 (2.00–8.00)',
+    '10.50 (6.00–15.00)',
+    '50.50 (40.00–61.00)',
+  ]);
 });
 
-test('every guard passes the released figure with room for noise, and none is stricter than its goal', () => {
-  for (const [name, { released, goal, guard }] of Object.entries(limits)) assert.ok(guard >= (released ?? 0) * 1.05 && guard >= goal, name);
+test('a comparison with a missing or empty sample is refused', () => {
+  assert.throws(() => ratioOf([], []), /every round/);
+  assert.throws(() => ratioOf([1], [1, 1]), /every round/);
+  for (const sample of [0, Number.NaN]) assert.throws(() => ratioOf([1, sample, 1], [1, 1, 1]), /not a positive number/);
+  for (const rounds of ['0', '1.5', 'many', '']) assert.throws(() => roundsOr(6, rounds), /positive integer/);
+});
+
+test("a comparison fails only if its whole interval lies beyond the guard, even while the machine's speed changes", () => {
+  const baseline = [100, 100, 200, 300, 300, 200, 100, 100, 100];
+  const fails = (...factors: number[]): boolean => {
+    const samples = baseline.map((ms, round) => ms * (factors[round] ?? Number.NaN));
+    return hasRegressed(comparedRow({ what: 'save', limits: 'release.noSlower' }, baseline, samples));
+  };
+  assert.equal(fails(1, 1.1, 0.9, 8, 1, 1, 0.9, 1.1, 1), false, 'one stall');
+  assert.equal(fails(1.3, 1.3, 0.9, 1.3, 1, 1.3, 1.3, 1.1, 1.3), false, 'an interval across the guard');
+  assert.equal(fails(1.5, 1.4, 1.6, 0.2, 1.5, 1.5, 1.4, 1.6, 1.5), true, 'a slowdown, with one stall of the baseline');
+});
+
+test('the sides alternate in going first, and each keeps its own samples', async () => {
+  const order: number[] = [];
+  const prepare = async (ms: number) => async () => {
+    order.push(ms);
+    return { save: ms };
+  };
+  const [row] = await compare({ subjects: { save: { what: 'Save' } }, rounds: 6, prepare }, [2, 3], () => 'release.noSlower');
+  assert.equal(order.join(''), '233223322332');
+  assert.deepEqual(row?.cells, ['Save', '2 ms', '3 ms', '1.50 (1.50–1.50)']);
+  assert.ok(hasRegressed(row));
+});
+
+test('no guard is stricter than its goal', () => {
+  for (const [name, own] of Object.entries(limits)) if ('goal' in own && 'guard' in own) assert.ok(own.guard >= own.goal, name);
 });
 
 test('a missed goal is reported, and only a failed guard or requirement fails the benchmark', () => {
-  const row = { what: 'restart', measured: '' };
+  const row = { what: 'open', measured: '' };
   const judge = (value: number): unknown[] => [
-    describeGoal(['up.restart', value]),
-    hasRegressed({ ...row, figure: ['up.restart', value] }),
+    describeVerdict(['incidents.open', value]),
+    hasRegressed({ ...row, figure: ['incidents.open', value] }),
   ];
-  assert.deepEqual([0.7, 0.8, 0.9, Number.NaN].map(judge), [
-    ['≤ 0.7 × the script: met (0.70)', false],
-    ['≤ 0.7 × the script: missed (0.80)', false],
-    ['≤ 0.7 × the script: missed (0.90)', true],
-    ['≤ 0.7 × the script: missed (NaN)', true],
+  assert.deepEqual([1, 2, 3, Number.NaN].map(judge), [
+    ['goal ≤ 1 s: met; guard ≤ 2.5 s: passed', false],
+    ['goal ≤ 1 s: missed; guard ≤ 2.5 s: passed', false],
+    ['goal ≤ 1 s: missed; guard ≤ 2.5 s: FAILED', true],
+    ['goal ≤ 1 s: missed; guard ≤ 2.5 s: FAILED', true],
   ]);
+  assert.match(describeVerdict(['release.noSlower', ratioOf([1, 2], [1, 1])]), /passed, but inconclusive$/);
   assert.deepEqual(
     [1, 0.99, Number.NaN].map((ratio) => hasRegressed({ ...row, ratio, atLeast: 1 })),
     [false, true, true],
@@ -86,7 +125,8 @@ test('a missed goal is reported, and only a failed guard or requirement fails th
 
 test('an unknown part is refused, so that a benchmark cannot pass by measuring nothing', () => {
   const parts = new Map(Object.entries({ idle: 1, work: 2, failover: 3 }));
-  assert.deepEqual(selectParts(parts, 'failover,idle'), [3, 1]);
+  assert.deepEqual(selectParts(parts, 'failover,idle'), [1, 3]);
+  assert.deepEqual(selectParts(parts, 'all'), [1, 2, 3]);
   for (const list of ['power-cut', 'idle,wrok', ''])
     assert.throws(() => selectParts(parts, list), /REGENT_BENCH_PARTS takes idle,work,failover/);
 });

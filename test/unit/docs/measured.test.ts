@@ -28,7 +28,7 @@ const tables = new Map(
   [...performancePage.matchAll(marker)].map(([, name = '', table = '']) => [name, table.trimEnd().split('\n').map(cellsIn)]),
 );
 
-test('a benchmark writes its time relative to the baseline, and its goal if the table has that column', () => {
+test('a benchmark writes its time relative to the baseline if the table has that column', () => {
   const rows: readonly Row[] = [
     { what: 'baseline', measured: '100 ms' },
     { what: 'Regent', measured: '400 ms', ratio: 0.25, figure: ['repair.follower', 4] },
@@ -40,42 +40,36 @@ test('a benchmark writes its time relative to the baseline, and its goal if the 
     page(`${wide}| baseline | 100 ms |  |\n| Regent | 400 ms | 4.00 |\n`),
   );
   assert.equal(withRows(page(narrow), 'x', rows), page(`${narrow}| baseline | 100 ms |\n| Regent | 400 ms |\n`));
-  const goals = '| A | B | Goal |\n| --- | --- | --- |\n';
-  assert.equal(
-    withRows(page(goals), 'x', rows),
-    page(`${goals}| baseline | 100 ms |  |\n| Regent | 400 ms | ≤ 1 × the script: **missed** (4.00) |\n`),
-  );
   assert.equal(withRows(page(narrow), 'y', rows), page(narrow));
 });
 
-test('every published ratio is the time of its row divided by that of the baseline above it', () => {
-  const compared = [...tables].filter(([, [heading]]) => heading?.[2] === 'Ratio');
+test('a run of some parts updates its own rows, and keeps the others in place', () => {
+  const page = (body: string): string => `<!-- npm run bench -- x -->\n\n| A | B |\n| --- | --- |\n${body}\nText\n`;
+  const rows = ['new', 'save'].map((what) => ({ what, measured: '9' }));
+  assert.equal(
+    withRows(page('| open | 1 |\n| save | 2 |\n| save twice | 3 |\n'), 'x', rows, true),
+    page('| open | 1 |\n| save | 9 |\n| save twice | 3 |\n| new | 9 |\n'),
+  );
+});
+
+test('every published ratio agrees with the times of Regent and its baseline', () => {
+  const compared = [...tables.values()].flatMap(([heading, , ...rows]) => (heading?.[3] === 'Ratio' ? rows : []));
   assert.ok(compared.length > 0);
-  for (const [name, [, , ...rows]] of compared) {
-    let baseline = Number.NaN;
-    for (const [what, measured = '', ratio] of rows) {
-      const time = Number.parseFloat(measured);
-      if (ratio === '') baseline = time;
-      else assert.ok(Math.abs(Number(ratio) - time / baseline) < 0.02, `${name}, ${what}: ${ratio} is not ${time} / ${baseline}`);
-    }
+  for (const [what, baseline = '', own = '', ratio = ''] of compared.filter((cells) => cells[3] !== '')) {
+    // A ratio with an interval is a median of the rounds' ratios, which only the ranges bound. Times are rounded to integers.
+    const boundsOf = (cell: string): { min: number; max: number } => {
+      const times = ratio.includes('(') ? (cell.match(/\d+/g) ?? []).map(Number) : [Number.parseFloat(cell)];
+      return { min: Math.min(...times) - 0.5, max: Math.max(...times) + 0.5 };
+    };
+    const value = Number.parseFloat(ratio);
+    const rounding = ratio.includes('.') ? 0.01 : 0.5;
+    assert.ok(value + rounding >= boundsOf(own).min / boundsOf(baseline).max, `${what}: ${ratio} is too low`);
+    assert.ok(value - rounding <= boundsOf(own).max / boundsOf(baseline).min, `${what}: ${ratio} is too high`);
   }
 });
 
-test('the list of missed goals agrees with the tables', () => {
-  const [, section = ''] = /^## Missed goals\n([\s\S]*?)^## /m.exec(performancePage) ?? [];
-  for (const [name, rows] of tables) {
-    const goals = rows.slice(2).map((cells) => cells.at(-1) ?? '');
-    if (goals.some((goal) => /: (met|\*\*missed)/.test(goal)))
-      assert.equal(
-        section.includes(`| \`${name}\` |`),
-        goals.some((goal) => goal.includes('**missed**')),
-        name,
-      );
-  }
-});
-
-test('the performance page shows no commit hashes or logs in place of figures', () => {
-  assert.doesNotMatch(performancePage, /\b(?=\d*[a-f])(?=[a-f]*\d)[\da-f]{7}\b|```text/);
+test('the performance page shows no releases, commit hashes or logs in place of figures', () => {
+  assert.doesNotMatch(performancePage, /\b0\.\d+\.\d|\b(?=\d*[a-f])(?=[a-f]*\d)[\da-f]{7}\b|```text/);
 });
 
 test("the README's figures match the performance page", () => {
@@ -85,9 +79,9 @@ test("the README's figures match the performance page", () => {
   };
   const [, section = ''] = /^## Performance\n([\s\S]*?)^## /m.exec(readFileSync(join(root, 'README.md'), 'utf8')) ?? [];
   assert.deepEqual(section.match(/\d[\d.]* s\b/g), [
-    seconds('failover', /new kernel/),
-    seconds('servers', /power cuts/),
-    seconds('everyday', /commit/, 3),
-    seconds('everyday-servers', /commit/, 2),
+    seconds('failover', /new kernel/, 2),
+    seconds('servers', /power cut/),
+    seconds('everyday', /commit/, 2),
+    seconds('everyday-servers', /commit/),
   ]);
 });

@@ -1,0 +1,52 @@
+/** Turns the samples of Regent and a baseline into rows. */
+import type { LimitName } from './goals.ts';
+import { spread } from './own-cluster.ts';
+import { describeRatio, ratioOf } from './ratio.ts';
+import { takeTurns } from './rounds.ts';
+import type { Row } from './run.ts';
+
+export interface Subject {
+  readonly what: string;
+  /** Default: `ms`. */
+  readonly unit?: string;
+  /** Without limits, the ratio is only reported. */
+  readonly limits?: LimitName | undefined;
+}
+
+/** The measurements of one side in one round, by the key of their subject. */
+export type Sample = Readonly<Partial<Record<string, number>>>;
+
+export interface Workload<Side> {
+  readonly subjects: Readonly<Record<string, Subject>>;
+  readonly rounds: number;
+  /** Sets a side up, and resolves to the function that measures one round on it. `cleanup` is disposed after the last round. */
+  readonly prepare: (side: Side, cleanup: AsyncDisposableStack) => Promise<() => Promise<Sample>>;
+}
+
+/** Builds a row with the cells subject, baseline, Regent and ratio. Both lists have one sample per round. */
+export function comparedRow({ what, unit, limits }: Subject, baseline: readonly number[], samples: readonly number[]): Row {
+  const ratio = ratioOf(samples, baseline);
+  const theirs = spread(baseline, unit).text;
+  const ours = spread(samples, unit).text;
+  return {
+    what,
+    measured: `${ours} against ${theirs}: ${describeRatio(ratio)}`,
+    cells: [what, theirs, ours, describeRatio(ratio)],
+    ...(limits !== undefined && { figure: [limits, ratio] }),
+  };
+}
+
+/** Runs a workload on the baseline and the candidate in turns. `limitsOf` gives the limits for subjects that have none of their own. */
+export async function compare<Side>(
+  { subjects, rounds, prepare }: Workload<Side>,
+  [baseline, candidate]: readonly [Side, Side],
+  limitsOf: (key: string) => LimitName | undefined,
+): Promise<readonly Row[]> {
+  process.stderr.write(`  at ${Math.round(process.uptime())} s: ${rounds} rounds of ${Object.keys(subjects).join(', ')}\n`);
+  await using cleanup = new AsyncDisposableStack();
+  const [theirs = [], ours = []] = await takeTurns(rounds, [await prepare(baseline, cleanup), await prepare(candidate, cleanup)]);
+  return Object.entries(subjects).map(([key, subject]) => {
+    const valueOf = (sample: Sample): number => sample[key] ?? NaN;
+    return comparedRow({ limits: limitsOf(key), ...subject }, theirs.map(valueOf), ours.map(valueOf));
+  });
+}
