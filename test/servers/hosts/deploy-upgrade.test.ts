@@ -1,15 +1,21 @@
-/** Upgrades of running deployments. The default run takes only the newest release. */
-import { test, type TestContext } from 'node:test';
+/** Upgrades of deployments of older releases. The servers' journey upgrades the last release. */
 import { slowTest } from '../../support/extent.ts';
-import { checkUpgradeFrom, type Release } from './deployed-upgrade.ts';
+import { checkUpgrade, deployRelease, type Release } from './deployed-upgrade.ts';
+import { DeployedCluster } from './site/deployed-cluster.ts';
 import { Site } from './site/site.ts';
 
-async function upgrade(release: Release, t: TestContext): Promise<void> {
-  const site = await Site.start(3, { runsEarlierReleases: release === '0.3.0' });
-  t.after(() => site.destroy());
-  await checkUpgradeFrom(release, site, t);
-}
+const releases: readonly Release[] = [
+  { commit: '48c385b3', version: '0.4.0' },
+  { commit: '27ab5502', version: '0.3.0' },
+];
 
-test('a deployment of 0.4.0 is upgraded without a failed request, and keeps all data', (t) => upgrade('0.4.0', t));
-
-slowTest('a deployment of 0.3.0 is upgraded without a failed request, and keeps all data', (t) => upgrade('0.3.0', t));
+for (const release of releases)
+  slowTest(`a deployment of ${release.version} is upgraded without a failed request, and keeps all data`, async (t) => {
+    const site = await Site.start(3, { runsEarlierReleases: release.version === '0.3.0' });
+    t.after(() => site.destroy());
+    const cluster = new DeployedCluster(site);
+    await cluster.withJournals(deployRelease(cluster, release), 300);
+    await using client = await cluster.client({ slowdown: 4 });
+    await cluster.withJournals(checkUpgrade(cluster, client, release, t), 300);
+    await cluster.withJournals(cluster.verify(), 300);
+  });

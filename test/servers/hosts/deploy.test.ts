@@ -1,20 +1,18 @@
 /** Three servers, from bare to undeployed. The tests share one site and run in order. */
 import assert from 'node:assert/strict';
 import { after, before, test, type TestContext } from 'node:test';
-import { hostPaths } from '../../../src/targets/servers/paths.ts';
 import { packBuild } from './calico-release.ts';
-import { checkKillLeader, checkSwitchover, historyOf } from './failover-checks.ts';
-import { checkPowerCutReplay } from './incident-checks.ts';
+import { checkKillLeader, checkSwitchover } from './failover-checks.ts';
+import { checkPowerCut, checkUndeploy, readConfiguration } from './lifecycle-checks.ts';
 import { checkOtherAddressesAreClosed, checkSysctlReload } from './network-checks.ts';
 import { slowTest } from '../../support/extent.ts';
 import { runSuggestions } from '../../support/suggestions.ts';
-import { checkOperatorCommands, checkReport, checkWithHostDown } from './operator-checks.ts';
+import { checkOperatorCommands, checkReport } from './operator-checks.ts';
 import { checkSecurity } from './security-checks.ts';
 import { DeployedCluster } from './site/deployed-cluster.ts';
 import type { JupyterClient } from './site/jupyter-client.ts';
 import { floatingAddress, Site } from './site/site.ts';
 import { describeExperience, User } from './site/user.ts';
-import { arrangeWorstHost } from './site/worst-host.ts';
 import { checkCellSeesSave, checkFullDisk, checkRestartWithoutPeers } from './storage-checks.ts';
 
 let site: Site;
@@ -28,21 +26,13 @@ const cleanup = new AsyncDisposableStack();
 /** In pino's numbering. */
 const warningLevel = 40;
 
-const onAll = (script: string): Promise<readonly string[]> => Promise.all(site.servers.map(({ host }) => host.sh(script)));
-
-/** What `undeploy` must restore. Debian packages and data stay. */
-const configuration = `ip -4 -brief address | sed 's/@[^ ]* */ /'; ip -4 route; nft --stateless list ruleset | grep -iE 'regent|cali' || true
-  ss -Hltun | awk '{ print $1, $5 }' | sort; findmnt --raw --output TARGET | grep regent || true
-  systemctl list-unit-files --no-legend --state=enabled | awk '{ print $1 }'; find /etc /opt /usr/local -name '*regent*'
-  ps -eo comm= | grep -E 'etcd|gluster|docker|containerd|java|node|MainThread|mesos|calico|python|^regent-|wireguard|keepalived' || true`;
-
 before(async () => {
   site = cleanup.adopt(await Site.start(), (started) => started.destroy());
   cluster = new DeployedCluster(site);
   const calico = process.env['REGENT_TEST_CALICO'];
   const release = calico === undefined ? null : packBuild(calico, site.workstation.software);
   if (release !== null) cluster.configure({ 'calico-package': release });
-  bare = await onAll(configuration);
+  bare = await readConfiguration(site);
 });
 after(() => cleanup.disposeAsync());
 
@@ -50,15 +40,9 @@ after(() => cleanup.disposeAsync());
 function deployedTest(name: string, body: (t: TestContext) => Promise<void>): void {
   test(name, async (t) => {
     assert.notEqual(cluster.url, '', 'deploy has failed');
-    await withJournals(body(t));
+    await cluster.withJournals(body(t));
   });
 }
-
-const withJournals = <T>(work: Promise<T>): Promise<T> =>
-  work.catch(async (error: unknown) => {
-    process.stderr.write(await cluster.journals());
-    throw error;
-  });
 
 async function assertRefused(...reasons: readonly RegExp[]): Promise<void> {
   const { exitCode, stderr } = await cluster.attempt('deploy', '--yes');
@@ -68,7 +52,7 @@ async function assertRefused(...reasons: readonly RegExp[]): Promise<void> {
 
 test('deploy reports an unreachable host, duplicate addresses, a taken port and clock skew, and changes no host', async () => {
   const files = String.raw`find /etc /opt /usr/local /var/lib /root /home ! -type d ! -name '.sudo*' -printf '%p %T@\n' -o -type d -print`;
-  const listFiles = async (): Promise<readonly string[]> => (await onAll(`${files} | sort`)).join('').split('\n');
+  const listFiles = async (): Promise<readonly string[]> => (await site.onAll(`${files} | sort`)).join('').split('\n');
   const original = await listFiles();
   const hosts = site.servers.map(({ address }) => address);
   const last = site.server(3);
@@ -96,16 +80,16 @@ test('deploy reports an unreachable host, duplicate addresses, a taken port and 
     await last.host.run(['sh', '-c', 'systemctl start ssh; systemctl stop web; umount /usr/local/sbin']);
   }
   assert.deepEqual(await listFiles(), original);
-  assert.deepEqual(await onAll(configuration), bare);
+  assert.deepEqual(await readConfiguration(site), bare);
 });
 
 test('deploy takes bare servers to a URL at which a cell runs, and C1 to C9 hold', async () => {
-  const { url } = await withJournals(cluster.deploy());
+  const { url } = await cluster.withJournals(cluster.deploy());
   client = cleanup.use(await cluster.client());
   user = new User(site, client);
   assert.equal(new URL(url).origin, `https://${floatingAddress}`);
   await client.assertCellRuns();
-  await withJournals(cluster.verify());
+  await cluster.withJournals(cluster.verify());
 });
 
 deployedTest('the daemons of a healthy deployment have logged no warning', async () => {
@@ -162,37 +146,12 @@ deployedTest('chaos kill-leader needs a confirmation, and then loses no save', a
   t.diagnostic(describeExperience(await user.worksDuring(() => checkKillLeader(cluster))));
 });
 
-deployedTest('a power cut of the host with every leading role loses no save, and the host rejoins when it boots', async (t) => {
-  const worst = await arrangeWorstHost(cluster);
-  const earlier = await historyOf(cluster);
-  const experience = await user.worksDuring(async () => {
-    await site.cut(worst);
-    try {
-      await user.saved();
-      await cluster.healthy();
-      await client.assertCellRuns();
-      await checkWithHostDown(cluster, worst);
-    } finally {
-      await worst.host.boot();
-    }
-    await cluster.redundant();
-  });
-  t.diagnostic(describeExperience(experience));
-  assert.ok(experience.jupyters.size >= 2, 'the watch saw Jupyter move');
-  const history = await historyOf(cluster);
-  t.diagnostic(await cluster.run('history'));
-  assert.deepEqual(history.slice(0, earlier.length), earlier, 'the standby has the history of the lost daemon');
-  assert.partialDeepStrictEqual(history[earlier.length], { kind: 'failover', from: { agent: worst.name }, isLowerBound: true });
-  await checkPowerCutReplay(cluster, earlier.length);
-  await cluster.verify();
-});
+deployedTest('a power cut of the host with every leading role loses no save, and the host rejoins when it boots', (t) =>
+  checkPowerCut(cluster, client, user, t),
+);
 
-slowTest('Jupyter leaves a host with a full disk, and the host can be drained', (t) => withJournals(checkFullDisk(cluster, t)));
+slowTest('Jupyter leaves a host with a full disk, and the host can be drained', (t) => cluster.withJournals(checkFullDisk(cluster, t)));
 
-deployedTest('undeploy removes services, files and network settings, and keeps the data on every host', async () => {
-  await client.save('kept.txt', 'kept by undeploy');
-  await cluster.run('undeploy', '--yes');
-  assert.deepEqual(await onAll(configuration), bare);
-  const copies = await onAll(`find ${hostPaths(cluster.name).data} -name kept.txt -exec cat {} +`);
-  assert.deepEqual(copies, Array(3).fill('kept by undeploy'));
-});
+deployedTest('undeploy removes services, files and network settings, and keeps the data on every host', () =>
+  checkUndeploy(cluster, client, bare),
+);

@@ -175,6 +175,14 @@ export class DeployedCluster {
     return journals.flatMap((journal) => journal.match(/^\{.*/gm) ?? []).map((line) => JSON.parse(line) as { level: number });
   }
 
+  /** Prints the end of the journals if the work fails. */
+  withJournals<T>(work: Promise<T>, lines?: number): Promise<T> {
+    return work.catch(async (error: unknown) => {
+      process.stderr.write(await this.journals(lines));
+      throw error;
+    });
+  }
+
   /** The end of each running server's journal, for a failure report. */
   async journals(lines = 60): Promise<string> {
     const running = this.site.servers.filter(({ host }) => host.isRunning);

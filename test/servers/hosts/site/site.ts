@@ -57,6 +57,11 @@ export class Site {
     return server;
   }
 
+  /** Runs a script on every server, and returns the outputs. */
+  onAll(script: string): Promise<readonly string[]> {
+    return Promise.all(this.servers.map(({ host }) => host.sh(script)));
+  }
+
   /** Installs and boots an empty server. It replaces one with the same number, and keeps only that server's name and addresses. */
   async add(number: number, options: ServerOptions = {}): Promise<Server> {
     if (this.#servers.has(number)) await this.remove(this.server(number));

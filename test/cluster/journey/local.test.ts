@@ -1,0 +1,39 @@
+/** The life of one local cluster, from the last release to a restore. Run one step with `./regent test journeys --step local/job`. */
+import { after, describe } from 'node:test';
+import { step } from '../../support/journey.ts';
+import { containerAttacks } from '../attacks/containers.ts';
+import { etcdAttacks } from '../attacks/etcd.ts';
+import { limitTests } from '../attacks/limits.ts';
+import { loginTests } from '../attacks/logins-cluster.ts';
+import { networkAttacks } from '../attacks/network.ts';
+import { egressTests } from '../rig/operations/egress.ts';
+import { removeCluster } from '../rig/test-cluster.ts';
+import { backupTests, purgeTests, restoreTests } from './backup.ts';
+import { useCluster, useClusterWithFolderAndLogins } from './cluster.ts';
+import { applyTests, notebookDirTests, quorumLossTests, scheduledJobTests } from './operations.ts';
+import { releaseTests, upgradeTests } from './upgrade.ts';
+
+function attacks(): void {
+  describe('beyond the limits', limitTests);
+  describe('on etcd', etcdAttacks);
+  describe('over the network', networkAttacks);
+}
+
+describe('the local journey', () => {
+  after(removeCluster);
+
+  step('local/release', releaseTests);
+  step('local/upgrade', upgradeTests);
+  step('local/job', scheduledJobTests, useCluster);
+  step('local/apply', applyTests, useCluster);
+  step('local/egress', egressTests, useCluster);
+  step('local/quorum-loss', quorumLossTests, useCluster);
+  // These attacks need the notebooks on the share, so they precede the restore into a folder.
+  step('local/host-attacks', containerAttacks, useCluster);
+  step('local/backup', backupTests, useCluster);
+  step('local/purge', purgeTests, useCluster);
+  step('local/restore', restoreTests);
+  step('local/notebook-dir', notebookDirTests, useClusterWithFolderAndLogins);
+  step('local/logins', loginTests, useClusterWithFolderAndLogins);
+  step('local/attacks', attacks, useClusterWithFolderAndLogins);
+});

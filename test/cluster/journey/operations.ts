@@ -1,0 +1,68 @@
+/** The journey's short cases of daily operation. The `rig` suite has the other cases of each topic. */
+import assert from 'node:assert/strict';
+import { chownSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { before, test } from 'node:test';
+import type { Job } from '../../../src/domain/jobs/job.ts';
+import { readStatusOf } from '../../../src/targets/local/access/api.ts';
+import { until } from '../../support/deadline.ts';
+import { writeNotebook } from '../../support/job-notebooks.ts';
+import { asUser, docker, eventually, idOf, members, succeeds } from '../rig/lifecycle/etcd-client.ts';
+import { jobTests } from '../rig/operations/jobs.ts';
+import { healthy, name, regent } from '../rig/test-cluster.ts';
+import { assertDataKept, assertNoRequestFails, folderOwner, notebookFolder, openJupyter } from './cluster.ts';
+
+export function scheduledJobTests(): void {
+  // The first due time approaches during the test of a manual run.
+  before(async () => {
+    await asUser(writeNotebook('tick.ipynb', 'print(6 * 7)'));
+    await regent('jobs add', 'tick.ipynb', '--schedule', '* * * * *');
+  });
+
+  jobTests();
+
+  test('the schedule starts a run, whose result has the output', async (t) => {
+    t.after(() => regent('jobs pause', 'tick'));
+    const succeeded = async () =>
+      (JSON.parse(await regent('jobs show', 'tick', '--json')) as { job: Job }).job.runs.find(({ status }) => status === 'succeeded');
+    const { result } = await until('a scheduled run succeeds', succeeded, 90_000, 2_000);
+    assert.match(await asUser(`cd /shared/notebooks; cat ${result}`), /"42\\n"/);
+  });
+}
+
+export function applyTests(): void {
+  test('a new memory limit reaches every container without a failed request', async () => {
+    await assertNoRequestFails(() => regent('apply', '--mem', '1100'));
+    const limits = await succeeds(docker('inspect', '--format', '{{.HostConfig.Memory}}', ...(await members()).map(idOf)));
+    assert.deepEqual(limits.split('\n').map(Number), Array(3).fill(1100 * 2 ** 20));
+    await assertDataKept();
+  });
+}
+
+export function quorumLossTests(): void {
+  test('after the loss of two containers, the cluster waits for `recover`, and then has its data', async () => {
+    const killed = (await members()).slice(0, 2).map(idOf);
+    await succeeds(docker('kill', ...killed));
+    await eventually('the quorum is lost', async () => (await readStatusOf(name)).state.includes('quorumLost'));
+    assert.match(await regent('status'), /etcd has lost its quorum.*regent recover/);
+    await regent('recover', '--yes');
+    await healthy(killed);
+    await assertDataKept();
+    await using jupyter = await openJupyter();
+    await jupyter.assertCellRuns();
+  });
+}
+
+export function notebookDirTests(): void {
+  test("a job reads the host's file and writes to the folder as its owner, and C1 to C9 hold", async () => {
+    const input = join(notebookFolder, 'in.txt');
+    writeFileSync(input, 'from the host');
+    chownSync(input, folderOwner, statSync(notebookFolder).gid);
+    await asUser(writeNotebook('copy.ipynb', 'import shutil; shutil.copy("in.txt", "out.txt")'));
+    await regent('jobs add', 'copy.ipynb');
+    await regent('jobs run', 'copy', '--wait');
+    const output = join(notebookFolder, 'out.txt');
+    assert.deepEqual([readFileSync(output, 'utf8'), statSync(output).uid], ['from the host', folderOwner]);
+    assert.match(await regent('verify'), /C9/);
+  });
+}

@@ -1,0 +1,55 @@
+/** A host's power cut and `undeploy`, for a new and for an upgraded deployment. */
+import assert from 'node:assert/strict';
+import type { TestContext } from 'node:test';
+import { hostPaths } from '../../../src/targets/servers/paths.ts';
+import { historyOf } from './failover-checks.ts';
+import { checkPowerCutReplay } from './incident-checks.ts';
+import { checkWithHostDown } from './operator-checks.ts';
+import type { DeployedCluster } from './site/deployed-cluster.ts';
+import type { JupyterClient } from './site/jupyter-client.ts';
+import type { Site } from './site/site.ts';
+import { describeExperience, type User } from './site/user.ts';
+import { arrangeWorstHost } from './site/worst-host.ts';
+
+/** What `undeploy` must restore. Debian packages and data stay. */
+const configuration = `ip -4 -brief address | sed 's/@[^ ]* */ /'; ip -4 route; nft --stateless list ruleset | grep -iE 'regent|cali' || true
+  ss -Hltun | awk '{ print $1, $5 }' | sort; findmnt --raw --output TARGET | grep regent || true
+  systemctl list-unit-files --no-legend --state=enabled | awk '{ print $1 }'; find /etc /opt /usr/local -name '*regent*'
+  ps -eo comm= | grep -E 'etcd|gluster|docker|containerd|java|node|MainThread|mesos|calico|python|^regent-|wireguard|keepalived' || true`;
+
+export const readConfiguration = (site: Site): Promise<readonly string[]> => site.onAll(configuration);
+
+/** Cuts the power of the host with every leading role while the user works, and boots it again. */
+export async function checkPowerCut(cluster: DeployedCluster, client: JupyterClient, user: User, t: TestContext): Promise<void> {
+  const worst = await arrangeWorstHost(cluster);
+  const earlier = await historyOf(cluster);
+  const experience = await user.worksDuring(async () => {
+    await cluster.site.cut(worst);
+    try {
+      await user.saved();
+      await cluster.healthy();
+      await client.assertCellRuns();
+      await checkWithHostDown(cluster, worst);
+    } finally {
+      await worst.host.boot();
+    }
+    await cluster.redundant();
+  });
+  t.diagnostic(describeExperience(experience));
+  assert.ok(experience.jupyters.size >= 2, 'the watch saw Jupyter move');
+  const history = await historyOf(cluster);
+  t.diagnostic(await cluster.run('history'));
+  assert.deepEqual(history.slice(0, earlier.length), earlier, 'the standby has the history of the lost daemon');
+  assert.partialDeepStrictEqual(history[earlier.length], { kind: 'failover', from: { agent: worst.name }, isLowerBound: true });
+  await checkPowerCutReplay(cluster, earlier.length);
+  await cluster.verify();
+}
+
+/** Undeploys, and checks that only the data stays. @param bare the hosts' configuration before the first `deploy` */
+export async function checkUndeploy(cluster: DeployedCluster, client: JupyterClient, bare: readonly string[]): Promise<void> {
+  await client.save('undeployed.txt', 'kept by undeploy');
+  await cluster.run('undeploy', '--yes');
+  assert.deepEqual(await readConfiguration(cluster.site), bare);
+  const copies = await cluster.site.onAll(`find ${hostPaths(cluster.name).data} -name undeployed.txt -exec cat {} +`);
+  assert.deepEqual(copies, Array(3).fill('kept by undeploy'));
+}

@@ -1,0 +1,67 @@
+/** The life of one deployment, from the last release to `undeploy`. Run one step with `./regent test journeys --step servers/upgrade`. */
+import assert from 'node:assert/strict';
+import { after, before, describe, test, type TestContext } from 'node:test';
+import type { StepName } from '../../support/journey-steps.ts';
+import { step } from '../../support/journey.ts';
+import { checkUpgrade, deployRelease } from '../hosts/deployed-upgrade.ts';
+import { checkPowerCut, checkUndeploy, readConfiguration } from '../hosts/lifecycle-checks.ts';
+import { checkOperatorCommands } from '../hosts/operator-checks.ts';
+import { lastRelease } from '../hosts/releases.ts';
+import { checkSecurity } from '../hosts/security-checks.ts';
+import { DeployedCluster } from '../hosts/site/deployed-cluster.ts';
+import type { JupyterClient } from '../hosts/site/jupyter-client.ts';
+import { Site } from '../hosts/site/site.ts';
+import { User } from '../hosts/site/user.ts';
+
+const cleanup = new AsyncDisposableStack();
+let cluster: DeployedCluster;
+let bare: readonly string[];
+let deployment: Promise<JupyterClient> | undefined;
+
+/** Deploys once, and returns a client of the deployment. */
+function deployOnce(deploy: () => Promise<unknown>): Promise<JupyterClient> {
+  return (deployment ??= cluster.withJournals(deploy()).then(async () => cleanup.use(await cluster.client({ slowdown: 4 }))));
+}
+
+/** Declares a step with one test. If no earlier step has deployed, it deploys this checkout first. */
+function deployedStep(name: StepName, title: string, check: (client: JupyterClient, t: TestContext) => Promise<void>): void {
+  step(name, () => {
+    test(title, async (t) => cluster.withJournals(check(await deployOnce(() => cluster.deploy()), t), 300));
+  });
+}
+
+describe("the servers' journey", () => {
+  before(async () => {
+    cluster = new DeployedCluster(cleanup.adopt(await Site.start(), (site) => site.destroy()));
+    bare = await readConfiguration(cluster.site);
+  });
+  after(() => cleanup.disposeAsync());
+
+  step('servers/release', () => {
+    test(`${lastRelease.version} takes bare servers to a URL at which a cell runs`, async () => {
+      const client = await deployOnce(() => deployRelease(cluster, lastRelease));
+      await client.assertCellRuns();
+    });
+  });
+
+  deployedStep('servers/upgrade', 'an upgrade fails no request, and keeps all data', (client, t) =>
+    checkUpgrade(cluster, client, lastRelease, t),
+  );
+
+  deployedStep('servers/commands', 'operator commands work from the workstation, and another deploy changes nothing', async () => {
+    await cluster.redundant();
+    await checkOperatorCommands(cluster);
+    const { changes, restarted } = await cluster.deploy();
+    assert.deepEqual({ changes, restarted }, { changes: [], restarted: [] });
+  });
+
+  deployedStep('servers/security', 'only members reach the services, and nothing crosses the network in clear text', () =>
+    checkSecurity(cluster),
+  );
+
+  deployedStep('servers/power-cut', 'a power cut of the host with every leading role loses no save, and the host rejoins', (client, t) =>
+    checkPowerCut(cluster, client, new User(cluster.site, client), t),
+  );
+
+  deployedStep('servers/undeploy', 'undeploy restores the hosts, and keeps the data', (client) => checkUndeploy(cluster, client, bare));
+});

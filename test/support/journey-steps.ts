@@ -1,0 +1,44 @@
+/** The steps of the two journeys, and which of them `--step` selects. */
+
+/** Each step with the earlier steps whose results it needs. A step that needs none starts a cluster if none is running. */
+const prerequisites = {
+  'local/release': [],
+  'local/upgrade': ['local/release'],
+  'local/job': [],
+  'local/apply': [],
+  'local/egress': [],
+  'local/quorum-loss': [],
+  'local/host-attacks': [],
+  'local/backup': [],
+  'local/purge': [],
+  'local/restore': ['local/backup', 'local/purge'],
+  'local/notebook-dir': [],
+  'local/logins': [],
+  'local/attacks': [],
+  'servers/release': [],
+  'servers/upgrade': ['servers/release'],
+  'servers/commands': [],
+  'servers/security': [],
+  'servers/power-cut': [],
+  'servers/undeploy': [],
+} as const;
+
+export type StepName = keyof typeof prerequisites;
+
+export const stepNames = Object.keys(prerequisites) as readonly StepName[];
+
+/** Passes the values of `--step` to the journeys, separated by commas. */
+export const stepsVariable = 'REGENT_TEST_STEPS';
+
+export const prerequisitesOf = (step: StepName): readonly StepName[] => prerequisites[step];
+
+export const journeyFileOf = (step: StepName): string =>
+  step.startsWith('local/') ? 'test/cluster/journey/local.test.ts' : 'test/servers/journey/servers.test.ts';
+
+/** Returns the steps to run, with their prerequisites. @param requested names of steps or journeys; none selects every step */
+export function selectSteps(requested: readonly string[]): readonly StepName[] {
+  if (requested.length === 0) return stepNames;
+  const named = stepNames.filter((step) => requested.some((name) => step === name || step.startsWith(`${name}/`)));
+  const selected = new Set([...named, ...named.flatMap(prerequisitesOf)]);
+  return stepNames.filter((step) => selected.has(step));
+}
