@@ -8,14 +8,23 @@ import { existsSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
 import { constants, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
+import { cacheDirectory } from '../../src/provision/image/image.ts';
+import { installationRoot } from '../../src/util/installation.ts';
 import { removeLargeFolder } from '../../src/targets/local/mounts.ts';
 import { clusterListVariable } from './cluster-name.ts';
 import { contractTarget, OptionError } from '../contract/options.ts';
+import { selectSteps, stepNames } from './journey-steps.ts';
+import { affectedBy } from './runner/changed.ts';
 import { removeClusters } from './runner/clusters.ts';
 import { describeOmissions, planRun, type Selection } from './runner/plan.ts';
-import { runSteps } from './runner/schedule.ts';
+import { Progress } from './runner/progress.ts';
+import { ResumableRun } from './runner/resume.ts';
+import type { Step } from './runner/steps.ts';
+import { runSteps, type Observer } from './runner/schedule.ts';
 import { filesOf, suites, type Tier } from './runner/suites.ts';
-import { formatSummary } from './runner/summary.ts';
+import { formatFileTimes, formatSummary } from './runner/summary.ts';
+import { usage } from './runner/usage.ts';
+import { changedFiles, hashWorkingTree } from './runner/working-tree.ts';
 import { simOptions } from '../model/sim/options.ts';
 
 function refuse(message: string, exitCode = 2): never {
@@ -35,6 +44,12 @@ function parse() {
       options: {
         help: { type: 'boolean', short: 'h' },
         all: { type: 'boolean' },
+        ci: { type: 'boolean' },
+        changed: { type: 'boolean' },
+        since: { type: 'string' },
+        step: { type: 'string', multiple: true, default: [] },
+        restart: { type: 'boolean' },
+        verbose: { type: 'boolean' },
         remaining: { type: 'boolean' },
         skip: { type: 'string', multiple: true, default: [] },
         full: { type: 'boolean' },
@@ -64,52 +79,11 @@ function simArguments(): string[] {
 
 const { values: options, positionals: requested } = parse();
 if (options.help === true) {
-  process.stdout.write(`Usage: regent test [suite …]
-
-Without a suite, runs the basic tier: type checks, lint, the unit, Python and model tests, some simulations, and one real
-cluster with JupyterLab in Chromium.
-
-  --all           every suite except compat, soak, engines and vm
-  --remaining     what --all adds to the basic tier
-  --skip FILE     leave out a test file, given relative to the checkout; repeatable
-  --full          also the slow cases; without a suite, it implies --all and adds compat
-
-Suites: ${[...suites.keys()].join(', ')}
-
-Options for contract, which compares with recordings of a real Mesos and a real Calico:
-  --mesos URL       a running master (with an agent) instead of the embedded one; tests that control its processes
-                    are skipped
-  --calico-bin DIR  use the Calico programs in this folder instead of the embedded ones
-
-compat uses popular extensions and tools before and after a failover. REGENT_TEST_TOOLS=PATTERN selects some by name.
-
-engines tests the security guarantees, kernels and storage on the Mesos and Calico in the folders that
-REGENT_TEST_MESOS and REGENT_TEST_CALICO name. With REGENT_TEST_MESOS, vm also tests that Mesos on cgroup v2.
-
-Options for vm, which boots Debian 12 and 13 under QEMU:
-  --kvm           use KVM instead of software emulation
-
-Options for sim:
-  --seeds N       number of runs, of ten simulated minutes each (default 200)
-  --from S        the first seed (default: from the time, so that every run tries new ones)
-  --seed S        one run; without --trace, a failing fault schedule is minimized
-  --trace         print that run's event log
-  --faults A,B    draw from these faults only
-  --strikes N     faults in each of the two rounds (default: 1 to 8 by the seed, in every fifth round up to 30)
-  --size N        number of containers (default: 3, 5 or 7 by the seed)
-
-Examples:
-  ./regent test unit sim
-  ./regent test contract
-  ./regent test contract --mesos http://10.0.0.1:5050
-  ./regent test contract --calico-bin /opt/cni/bin
-  ./regent test sim --seeds 1000
-  ./regent test sim --seed 7 --trace --faults kill-leader,freeze-daemon
-  ./regent test sim --seeds 100 --size 9 --strikes 40
-`);
+  process.stdout.write(usage);
   process.exit(0);
 }
-if (options.full === true) process.env['REGENT_TEST_FULL'] = '1';
+const base = options.since ?? (options.changed === true ? 'main' : undefined);
+if (options.full === true || base !== undefined) process.env['REGENT_TEST_FULL'] = '1';
 if (options.kvm === true) {
   if (!requested.includes('vm')) refuse('--kvm is an option of vm: regent test vm --kvm.');
   if (!existsSync('/dev/kvm')) refuse('--kvm: this machine has no /dev/kvm.', 3);
@@ -126,6 +100,15 @@ if (requested.includes('engines')) {
 const unknown = requested.find((name) => !suites.has(name));
 if (unknown !== undefined) refuse(`unknown suite "${unknown}"; choose from ${[...suites.keys()].join(', ')}, or none for the basic tier.`);
 if (options.remaining === true && (requested.length > 0 || options.all === true)) refuse('--remaining takes neither a suite nor --all.');
+if (options.ci === true && (requested.length > 0 || (options.all ?? options.remaining ?? options.full ?? base) !== undefined))
+  refuse('--ci is a fixed selection, and takes no suite, --all, --remaining, --full or --changed.');
+if (options.step.length > 0 && (!requested.includes('journeys') || base !== undefined))
+  refuse('--step is an option of journeys, without --changed: regent test journeys --step local/job.');
+const unknownStep = options.step.find((name) => selectSteps([name]).length === 0);
+if (unknownStep !== undefined) refuse(`unknown step "${unknownStep}"; choose local, servers or one of ${stepNames.join(', ')}.`);
+const isFull = process.env['REGENT_TEST_FULL'] === '1';
+const isResumable = isFull && requested.length === 0 && base === undefined && options.ci !== true;
+if (options.restart === true && !isResumable) refuse('--restart applies only to a run that resumes: regent test --all --full --restart.');
 const unknownFile = options.skip.find((file) => ![...suites.values()].some((suite) => filesOf(suite).includes(file)));
 if (unknownFile !== undefined)
   refuse(`--skip: "${unknownFile}" is not a test file; expected a path such as test/cluster/rig/routes.test.ts.`);
@@ -142,13 +125,36 @@ if ((options.mesos ?? options['calico-bin']) !== undefined && !requested.include
   refuse('--mesos and --calico-bin are options of contract: regent test contract --mesos URL.');
 const target = await contractTarget({ mesos: options.mesos, calicoBin: options['calico-bin'] }).catch(refuseOption);
 
-const isFull = process.env['REGENT_TEST_FULL'] === '1';
-// The seeded simulation runs are in the remaining tier, so their options select both.
-const runsBothTiers = options.all === true || isFull || simArguments().length > 0;
-const tiers: readonly Tier[] = options.remaining === true ? ['remaining'] : runsBothTiers ? ['basic', 'remaining'] : ['basic'];
-const selection: Selection = { named: requested, tiers, isFull, skipped: options.skip };
+function selectTiers(): readonly Tier[] {
+  if (options.ci === true) return ['ci'];
+  if (options.remaining === true) return ['remaining'];
+  // The seeded simulation runs are in the remaining tier, so their options select both.
+  return options.all === true || isFull || simArguments().length > 0 ? ['basic', 'remaining'] : ['basic'];
+}
 
-const reports = mkdtempSync(join(tmpdir(), 'regent-test-reports-'));
+function openResumableRun(): ResumableRun {
+  const variables = Object.keys(process.env).filter((key) => key.startsWith('REGENT_') && key !== 'REGENT_TEST_LAUNCHER_SECONDS');
+  const inputs = [hashWorkingTree(installationRoot), simArguments(), variables.toSorted().map((key) => [key, process.env[key]])];
+  return new ResumableRun(join(cacheDirectory(), 'test-runs'), inputs);
+}
+
+const resumable = isResumable ? await Promise.try(openResumableRun).catch(refuseOption) : undefined;
+if (options.restart === true) resumable?.reset();
+const changed = base === undefined ? undefined : await Promise.try(changedFiles, installationRoot, base).catch(refuseOption);
+if (changed?.length === 0) refuse(`no file has changed since ${base}; --since COMMIT compares with another commit.`, 0);
+const affected = changed && affectedBy(changed);
+const passed = resumable?.readPassed() ?? [];
+const selection: Selection = {
+  named: requested,
+  tiers: selectTiers(),
+  isFull,
+  skipped: options.skip,
+  steps: affected?.steps ?? options.step,
+  passed,
+  ...(affected && { affected }),
+};
+
+const reports = resumable?.reports ?? mkdtempSync(join(tmpdir(), 'regent-test-reports-'));
 // The contract tests write what they compared into this file, which is printed at the end.
 const totals = join(reports, 'contract-totals');
 // They share the unpacked node image in this folder.
@@ -168,17 +174,46 @@ for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const)
 // The cleanup must finish even if the terminal or the reader of a pipe is gone.
 for (const stream of [process.stdout, process.stderr]) stream.on('error', () => interruption.abort(128 + constants.signals.SIGPIPE));
 
-const outcomes = await runSteps(
-  planRun(selection, { reports, contract, simArguments: simArguments() }),
-  (text) => new Promise((resolve) => process.stdout.write(text, resolve)),
-  interruption.signal,
+const print = (text: string): void => void process.stdout.write(text);
+// With the options of sim, the simulator's output is what the user asks for.
+const isVerbose = options.verbose === true || (simArguments().length > 0 && requested.length > 0) || seed !== undefined;
+const phases = planRun(selection, { reports, isVerbose, contract, simArguments: simArguments() });
+const steps = phases.flat();
+if (passed.length > 0) print('Resuming: what passed in earlier attempts is left out.\n');
+print(`The logs are in ${reports}.\n`);
+
+const unstarted = new Set<Step>(steps);
+const progress = new Progress(steps.length, print);
+const observer: Observer = {
+  onStart(step) {
+    unstarted.delete(step);
+    progress.onStart(step);
+  },
+  onEnd(step, outcome) {
+    resumable?.record(outcome);
+    progress.onEnd(step, outcome);
+  },
+};
+const outcomes = await runSteps(phases, observer, interruption.signal).finally(() => progress[Symbol.dispose]());
+const isStopped = interruption.signal.aborted;
+const hasPassed = !isStopped && outcomes.every(({ result }) => result === 'ok');
+
+// The summary precedes the cleanup, which takes longer than a supervisor may wait after its signal.
+const times = join(reports, 'times.txt');
+writeFileSync(times, `${formatFileTimes(outcomes).join('\n')}\n`);
+print(`${readFileSync(totals, 'utf8')}\nThe time of every file is in ${times}.\n`);
+const launcherMs = Number(process.env['REGENT_TEST_LAUNCHER_SECONDS'] ?? 0) * 1000;
+print(
+  formatSummary(
+    [{ name: 'launcher', result: 'ok', tookMs: launcherMs, records: [] }, ...outcomes],
+    { result: isStopped ? 'stopped' : hasPassed ? 'ok' : 'FAILED', tookMs: launcherMs + performance.now() },
+    [...(unstarted.size > 0 ? [`Not started: ${[...unstarted].map(({ name }) => name).join(', ')}`] : []), ...describeOmissions(selection)],
+  ),
 );
+if (hasPassed) resumable?.reset();
+else if (resumable !== undefined) print('\nRepeat the command to run what has not passed yet.\n');
+
 await removeClusters(clusters, log);
 await removeLargeFolder(scratch);
-if (interruption.signal.aborted) process.exit(interruption.signal.reason as number);
-if (outcomes.length === 0) refuse('no test file found', 1);
-process.stdout.write(readFileSync(totals, 'utf8'));
-const launcher = { name: 'launcher', ok: true, tookMs: Number(process.env['REGENT_TEST_LAUNCHER_SECONDS'] ?? 0) * 1000, records: [] };
-process.stdout.write(`\nThe time of every file is in ${reports}.\n`);
-process.stdout.write(formatSummary([launcher, ...outcomes], launcher.tookMs + performance.now(), describeOmissions(selection)));
-process.exitCode = outcomes.every(({ ok }) => ok) ? 0 : 1;
+if (steps.length === 0 && affected === undefined && passed.length === 0) refuse('no test file found', 1);
+process.exitCode = isStopped ? (interruption.signal.reason as number) : hasPassed ? 0 : 1;

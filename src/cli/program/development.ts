@@ -10,8 +10,9 @@ export function addDevelopmentCommands(program: Command, act: Act): void {
     .description('run the tests, installing what they need')
     .argument(
       '[suite...]',
-      'unit, python, scripts, contract, mutants, model, lab, sim, package, rig, attacks, hosts, browser, compat, soak, engines, vm ' +
-        '(default: the basic tier; `--all`: all but the last four); the three-server scenarios are separate: `npm run soak`',
+      'unit, python, scripts, contract, mutants, model, lab, sim, package, journeys, rig, attacks, hosts, browser, compat, soak, ' +
+        'engines, vm (default: the basic tier; `--all`: all but the last four); ' +
+        'the three-server scenarios are separate: `npm run soak`',
     )
     .addHelpText('after', '\nExample:\n  ./regent test unit')
     .action(() => {

@@ -34,14 +34,13 @@ if (unknown !== undefined) refuse(`unknown suite "${unknown}"; choose from ${[..
 if (!existsSync(join(installationRoot, 'node_modules/xstate'))) refuse('the dependencies are not installed. Run `npm ci` first.', 3);
 
 const selected = [...suites].filter(([name]) => asked.length === 0 || asked.includes(name));
-const outcomes = await runSteps(
-  [selected.map(([name, args]) => ({ name, args, mode: 'alone' }))],
-  (text) => new Promise((resolve) => process.stdout.write(text, resolve)),
-);
+const outcomes = await runSteps([selected.map(([name, args]) => ({ name, args, mode: 'alone' }))], {
+  onStart: ({ name }) => void process.stdout.write(`\n== ${name}\n`),
+});
 if (outcomes.some(({ name }) => name === 'unit')) {
   process.stdout.write('\nUnit test files that only `./regent test unit` runs, on Linux:\n');
   for (const [reason, patterns] of Object.entries(linuxOnly)) process.stdout.write(`  ${unitFiles(patterns).length} ${reason}\n`);
 }
-const results = outcomes.map(({ name, ok, tookMs }) => `${name} ${ok ? 'ok' : 'FAILED'} ${(tookMs / 1000).toFixed(1)} s`);
+const results = outcomes.map(({ name, result, tookMs }) => `${name} ${result} ${(tookMs / 1000).toFixed(1)} s`);
 process.stdout.write(`npm test: ${results.join(', ')}\n`);
-process.exitCode = outcomes.every(({ ok }) => ok) ? 0 : 1;
+process.exitCode = outcomes.every(({ result }) => result === 'ok') ? 0 : 1;

@@ -17,7 +17,7 @@ export const linuxOnly: Readonly<Record<string, readonly string[]>> = {
     'verify/conditions',
     'adapters/docker/command-runner',
     'adapters/ssh/{certificates,scripts}',
-    'support/{find-secrets,schedule}',
+    'support/{find-secrets,schedule,test-changed,test-resume}',
     'util/{compile-cache,files,lock,process}',
   ],
   'need Unix sockets or several loopback addresses': [
@@ -41,7 +41,7 @@ export const linuxOnly: Readonly<Record<string, readonly string[]>> = {
     'support/mutants',
   ],
   'assume POSIX path syntax': [
-    'support/test-tiers',
+    'support/test-{areas,tiers}',
     'docs/*',
     'cli/{commands-in-docs,names}',
     'config/settings-sources',

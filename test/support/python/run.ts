@@ -11,6 +11,7 @@ const oldLock = join(pythonDirectory, 'tests/checkpoint/requirements-3.10.txt');
 
 const python = await provideTestEnvironment();
 const oldPython = maySelectSlowTests ? await provideEnvironment('3.10', [oldLock]) : '';
-const env = { REGENT_TEST_OLD_PYTHON: oldPython, ...process.env };
+// The environments are installed without bytecode. If none is written, every worker and kernel compiles all of its imports.
+const env = { REGENT_TEST_OLD_PYTHON: oldPython, ...process.env, PYTHONDONTWRITEBYTECODE: undefined };
 const { status } = spawnSync(python, ['-m', 'pytest', ...args], { cwd: pythonDirectory, env, stdio: 'inherit' });
 process.exitCode = status ?? 1;

@@ -1,6 +1,6 @@
 /** Runs the programs of a test run, in the foreground or in the background. */
-import { spawn, type ChildProcess } from 'node:child_process';
-import { existsSync, readFileSync } from 'node:fs';
+import { spawn, type SpawnOptions } from 'node:child_process';
+import { closeSync, existsSync, openSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import type { TestRecord } from './reporter.ts';
@@ -10,13 +10,15 @@ export interface Step {
   /** Arguments for Node. */
   readonly args: readonly string[];
   readonly env?: Readonly<Record<string, string>>;
-  /** The file that reporter.ts writes, if the step uses it. */
+  /** The file for the step's output. Default: the runner's own output. */
+  readonly log?: string;
+  /** The file to which the step writes its `TestRecord`s. */
   readonly report?: string;
 }
 
 export interface Outcome {
   readonly name: string;
-  readonly ok: boolean;
+  readonly result: 'ok' | 'FAILED' | 'stopped';
   readonly tookMs: number;
   readonly records: readonly TestRecord[];
 }
@@ -28,40 +30,37 @@ const stopTimeoutMs = 10_000;
 /** Linux shares the CPU between sessions first (sched(7), autogroup), so the step's session needs a low priority too. */
 const atIdlePriority = '{ echo 19 >/proc/self/autogroup; chrt --idle --pid 0 $$; ionice -n 7 -p $$; } 2>/dev/null; exec "$@"';
 
-/** With `signal`, the step leads a session, so that all of its processes can be stopped as one group. Otherwise the terminal stops them. */
-export function runInForeground({ name, args, env, report }: Step, signal?: AbortSignal): Promise<Outcome> {
-  const options = { cwd, env: { ...process.env, ...env }, detached: signal !== undefined };
-  return outcomeOf(name, spawn(process.execPath, args, { ...options, stdio: ['ignore', 'inherit', 'inherit'] }), report, signal);
-}
-
-/** Uses only CPU time that is left over. The output is collected, so that it does not mix with that of the foreground. */
-export async function runInBackground(
-  { name, args, env, report }: Step,
-  signal?: AbortSignal,
-): Promise<Outcome & { readonly output: string }> {
-  const child = spawn('sh', ['-c', atIdlePriority, 'sh', process.execPath, ...args], {
-    cwd,
-    stdio: ['ignore', 'pipe', 'pipe'],
-    env: { ...process.env, ...env },
-    detached: true,
-  });
-  let output = '';
-  for (const stream of [child.stdout, child.stderr]) stream.setEncoding('utf8').on('data', (text: string) => (output += text));
-  const outcome = await outcomeOf(`${name} (background)`, child, report, signal);
-  return { ...outcome, output };
-}
-
-async function outcomeOf(name: string, child: ChildProcess, report: string | undefined, signal?: AbortSignal): Promise<Outcome> {
+/**
+ * Runs a step to its end.
+ *
+ * @param isBackground the step uses only CPU time that is left over
+ * @param signal stops all of the step's processes, which then form a session. Without it, the terminal stops them.
+ */
+export async function runStep({ name, args, env, log, report }: Step, isBackground: boolean, signal?: AbortSignal): Promise<Outcome> {
   const startMs = performance.now();
+  const output = log === undefined ? 'inherit' : openSync(log, 'a');
+  const options: SpawnOptions = { cwd, env: { ...process.env, ...env }, stdio: ['ignore', output, output] };
+  const child = isBackground
+    ? spawn('sh', ['-c', atIdlePriority, 'sh', process.execPath, ...args], { ...options, detached: true })
+    : spawn(process.execPath, args, { ...options, detached: signal !== undefined });
+  if (output !== 'inherit') closeSync(output);
+
   let stopped: Promise<void> | undefined;
-  const stop = (): void => void (stopped = child.pid === undefined ? undefined : stopGroup(child.pid));
+  let recordsAtStop: readonly TestRecord[] | undefined;
+  const stop = (): void => {
+    // Tests that fail from here on do so because they are stopped.
+    recordsAtStop = readReport(report);
+    if (child.pid !== undefined) stopped = stopGroup(child.pid);
+  };
   if (signal?.aborted) stop();
   else signal?.addEventListener('abort', stop);
   child.once('error', (error) => process.stderr.write(`${name}: ${error.message}\n`));
   const code = await new Promise((resolve) => child.once('close', resolve));
   signal?.removeEventListener('abort', stop);
   await stopped;
-  return { name, ok: code === 0, tookMs: performance.now() - startMs, records: readReport(report) };
+  const tookMs = performance.now() - startMs;
+  if (recordsAtStop !== undefined) return { name, result: 'stopped', tookMs, records: recordsAtStop };
+  return { name, result: code === 0 ? 'ok' : 'FAILED', tookMs, records: readReport(report) };
 }
 
 async function stopGroup(leader: number): Promise<void> {

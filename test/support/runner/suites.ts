@@ -4,8 +4,11 @@ import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import type { ScheduledStep } from './schedule.ts';
 
-/** `./regent test` runs the basic tier, `--remaining` the other one, and `--all` both in turn. No test is in both. */
-export type Tier = 'basic' | 'remaining';
+/**
+ * `./regent test` runs the basic tier, `--remaining` all other tests, and `--all` both in turn. `--ci` runs the fixed part of the remaining
+ * tests that CI adds to the basic tier.
+ */
+export type Tier = 'basic' | 'ci' | 'remaining';
 
 export interface Suite extends Pick<ScheduledStep, 'mode'> {
   /** Under test/. */
@@ -14,6 +17,8 @@ export interface Suite extends Pick<ScheduledStep, 'mode'> {
   readonly borrowed?: readonly string[];
   /** The files that belong to the basic tier. Default: none. */
   readonly basic?: RegExp;
+  /** The other files that CI runs. Default: none. */
+  readonly ci?: RegExp;
   /** The suite belongs to no tier, and runs only if it is named. */
   readonly isOptional?: true;
   /** The number of files that run in parallel. */
@@ -27,6 +32,8 @@ export interface Suite extends Pick<ScheduledStep, 'mode'> {
 }
 
 const everyFile = /./;
+/** What the journeys cannot show: that the simulator and the stand-ins match the real programs, and the gateway's and store's edge cases. */
+const contractsInCi = /^test\/contract\/((ports|store|gateway|backup)\/|(api|mesos|mesos-client|cni|calico-datastore)\.test)/;
 /** These tests spend half of their time waiting for timers and other programs. */
 const quick = { concurrency: 2 * availableParallelism(), timeoutMs: 120_000, mode: 'alone' } as const;
 /** Not in the background, where their downloads would time out and their disk writes would stall a cluster. */
@@ -44,19 +51,38 @@ export const suites: ReadonlyMap<string, Suite> = new Map<string, Suite>([
   ['scripts', { ...installing, folders: ['scripts'], basic: everyFile }],
   ['package', { ...installing, folders: ['package'] }],
   // More containers at once would starve their kernels.
-  ['contract', { ...quick, folders: ['contract', 'jupyter/features'], concurrency: availableParallelism() + 1, timeoutMs: 600_000 }],
+  [
+    'contract',
+    {
+      ...quick,
+      folders: ['contract', 'jupyter/features'],
+      ci: contractsInCi,
+      concurrency: availableParallelism() + 1,
+      timeoutMs: 600_000,
+    },
+  ],
   // `--full` adds this suite to the remaining tier. Building its image alone takes longer than CI can spare.
   ['compat', { folders: ['jupyter/compat'], concurrency: 1, timeoutMs: 60 * 60_000, mode: 'alone', isOptional: true }],
   ['mutants', { ...quick, folders: ['model/mutants'], timeoutMs: 900_000 }],
   ['model', { ...cpuBound, folders: ['model/statecharts'], basic: everyFile }],
   ['lab', { ...cpuBound, folders: ['model/labs'] }],
-  ['sim', { ...cpuBound, folders: ['model/sim'], basic: /\/(cut-off|forming|headline|latency)\.test/ }],
+  [
+    'sim',
+    {
+      ...cpuBound,
+      folders: ['model/sim'],
+      basic: /\/(cut-off|forming|headline|latency)\.test/,
+      ci: /\/(determinism|found|incidents|jobs|quorum-loss|rollout)\.test/,
+    },
+  ],
+  ['journeys', { ...withClusters, folders: ['cluster/journey', 'servers/journey'], ci: everyFile }],
   // Of the parallel files, only `routes` changes the host's network.
   [
     'rig',
     {
       ...withClusters,
       folders: ['cluster/rig'],
+      ci: /\/operator\.test/,
       parallel: /\/(brick-crash|stuck-heal|felix|notebook-dir|packet-rules|routes|server-forwarding|(share|name)-cache)\.test/,
     },
   ],
@@ -73,7 +99,7 @@ export const suites: ReadonlyMap<string, Suite> = new Map<string, Suite>([
 ]);
 
 /** A suite's test files, relative to the checkout. @param tier default: all files */
-export function filesOf({ folders, borrowed = [], basic }: Suite, tier?: Tier): readonly string[] {
+export function filesOf({ folders, borrowed = [], basic, ci }: Suite, tier?: Tier): readonly string[] {
   const own = globSync(
     folders.map((folder) => `test/${folder}/**/*.test.ts`),
     {
@@ -81,6 +107,8 @@ export function filesOf({ folders, borrowed = [], basic }: Suite, tier?: Tier): 
       exclude: process.env['REGENT_TEST_MESOS'] === undefined ? ['test/servers/vm/mesos.test.ts'] : [],
     },
   );
-  const tierOf = (file: string): Tier => (basic?.test(file) === true ? 'basic' : 'remaining');
-  return [...own.toSorted(), ...borrowed].filter((file) => tier === undefined || tierOf(file) === tier);
+  const files = [...own.toSorted(), ...borrowed];
+  if (tier === undefined) return files;
+  const inTier = files.filter((file) => (basic?.test(file) === true) === (tier === 'basic'));
+  return tier === 'ci' ? inTier.filter((file) => ci?.test(file)) : inTier;
 }

@@ -1,29 +1,35 @@
 /** The summary at the end of a test run. */
+import type { TestRecord } from './reporter.ts';
 import type { Outcome } from './steps.ts';
 
-const slowestFiles = 15;
+const slowestFiles = 5;
+const maxFailures = 20;
 const maxReasonLength = 600;
 
 /**
- * @param totalMs the wall time, which is less than the sum if steps overlap
+ * Formats the slowest files, the table of steps, what did not run, and the failures.
+ *
+ * @param total the whole run; its time is less than the sum if steps overlap
  * @param omissions what the run left out
  */
-export function formatSummary(results: readonly Outcome[], totalMs: number, omissions: readonly string[] = []): string {
-  const total = { name: 'total', ok: results.every(({ ok }) => ok), tookMs: totalMs };
-  const width = Math.max(...[...results, total].map(({ name }) => name.length));
-  const row = (name: string, result: string, time: string): string => `${name.padEnd(width)}  ${result.padEnd(6)}  ${time.padStart(6)}`;
-  const files = results
-    .flatMap(({ records }) => records.filter((record) => record.kind === 'file'))
-    .toSorted((a, b) => b.tookMs - a.tookMs)
-    .slice(0, slowestFiles);
+export function formatSummary(
+  outcomes: readonly Outcome[],
+  total: Pick<Outcome, 'result' | 'tookMs'>,
+  omissions: readonly string[] = [],
+): string {
+  const rows = [...outcomes, { ...total, name: 'total', records: outcomes.flatMap(({ records }) => records) }];
+  const width = Math.max(...rows.map(({ name }) => name.length));
+  const row = (name: string, result: string, time: string, counts: string): string =>
+    `${name.padEnd(width)}  ${result.padEnd(7)}  ${time.padStart(6)}  ${counts}`.trimEnd();
+  const failures = outcomes.flatMap(describeFailures);
   const sections = {
-    'Slowest files': files.map(({ file, tookMs }) => `${formatTime(tookMs).padStart(6)}  ${file}`),
+    'Slowest files': formatFileTimes(outcomes).slice(0, slowestFiles),
     Suites: [
-      row('', 'result', 'min:s'),
-      ...[...results, total].map(({ name, ok, tookMs }) => row(name, ok ? 'ok' : 'FAILED', formatTime(tookMs))),
+      row('', 'result', 'min:s', 'tests'),
+      ...rows.map(({ name, result, tookMs, records }) => row(name, result, formatTime(tookMs), formatCounts(records))),
     ],
     'Not run': omissions,
-    Failed: results.filter(({ ok }) => !ok).flatMap(describeFailures),
+    Failed: failures.length > maxFailures ? [...failures.slice(0, maxFailures), `… and ${failures.length - maxFailures} more`] : failures,
   };
   return Object.entries(sections)
     .filter(([, lines]) => lines.length > 0)
@@ -31,14 +37,30 @@ export function formatSummary(results: readonly Outcome[], totalMs: number, omis
     .join('');
 }
 
-function describeFailures({ name, records }: Outcome): readonly string[] {
+/** Returns one line for each test file, the slowest first. */
+export function formatFileTimes(outcomes: readonly Outcome[]): readonly string[] {
+  return outcomes
+    .flatMap(({ records }) => records.filter((record) => record.kind === 'file'))
+    .toSorted((a, b) => b.tookMs - a.tookMs)
+    .map(({ file, tookMs }) => `${(tookMs / 1000).toFixed(1).padStart(6)} s  ${file}`);
+}
+
+/** Formats the numbers of tests, as in "12 passed, 1 failed". The text is empty if there were none. */
+export function formatCounts(records: readonly TestRecord[]): string {
+  const { pass, failure, skip } = Object.groupBy(records, ({ kind }) => kind);
+  return Object.entries({ passed: pass, failed: failure, skipped: skip })
+    .flatMap(([label, tests]) => (tests === undefined ? [] : `${tests.length} ${label}`))
+    .join(', ');
+}
+
+function describeFailures({ name, result, records }: Outcome): readonly string[] {
   const failures = records.filter((record) => record.kind === 'failure');
-  if (failures.length === 0) return [`${name}: see its output above`];
+  if (failures.length === 0 && result === 'FAILED') return [`${name}: see its output above`];
   // CI may keep only the end of the output, so the reason is repeated here.
-  return failures.flatMap((failure) => [
-    `${failure.file}:${failure.line}  ${failure.name}`,
-    `    ${failure.reason.replaceAll(/\s+/g, ' ').trim().slice(0, maxReasonLength)}`,
-  ]);
+  return failures.map(
+    (failure) =>
+      `${failure.file}:${failure.line}  ${failure.name}\n    ${failure.reason.replaceAll(/\s+/g, ' ').trim().slice(0, maxReasonLength)}`,
+  );
 }
 
 export function formatTime(ms: number): string {

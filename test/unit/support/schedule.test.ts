@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { existsSync, mkdtempDisposableSync, readFileSync } from 'node:fs';
+import { existsSync, mkdtempDisposableSync, readFileSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
@@ -13,10 +13,10 @@ test('background steps overlap only the shared steps, and their failures and out
   const step = (name: string, mode: ScheduledStep['mode'], code = ''): ScheduledStep => ({
     name,
     mode,
+    log: join(folder.path, `${name}.log`),
     args: ['-e', `${code}; fs.appendFileSync(process.argv[1], '${name} ')`, log],
   });
   const waitForRig = "while (!fs.readFileSync(process.argv[1], 'utf8').includes('rig'));";
-  let printed = '';
   const outcomes = await runSteps(
     [
       [
@@ -26,14 +26,14 @@ test('background steps overlap only the shared steps, and their failures and out
         step('browser', 'alone'),
       ],
     ],
-    (text) => Promise.resolve((printed += text)),
+    {},
   );
   assert.equal(readFileSync(log, 'utf8'), 'unit rig model browser ');
   assert.deepEqual(
-    outcomes.filter(({ ok }) => !ok).map(({ name }) => name),
-    ['model (background)'],
+    outcomes.filter(({ result }) => result !== 'ok').map(({ name }) => name),
+    ['model'],
   );
-  assert.match(printed, /== model \(background\) \(step 3 of 4, at \d+:\d\d\)\nbroken\n\n== browser/);
+  assert.equal(readFileSync(join(folder.path, 'model.log'), 'utf8'), 'broken\n');
 });
 
 test('an interruption stops every process of the running steps, and starts no further step', async () => {
@@ -45,15 +45,34 @@ test('an interruption stops every process of the running steps, and starts no fu
     [step('model', 'background'), step('sim', 'background'), step('rig', 'shared'), step('browser', 'alone')],
     [step('hosts', 'alone')],
   ];
-  const run = runSteps(phases, () => Promise.resolve(), interruption.signal);
+  const run = runSteps(phases, {}, interruption.signal);
   const pids = await Promise.all(
     ['model', 'rig'].map((name) => until(`${name} runs`, () => tryRead(join(folder.path, name)) || null, 60_000)),
   );
   interruption.abort();
   assert.deepEqual(
-    (await run).map(({ ok }) => ok),
-    [false, false],
+    (await run).map(({ result }) => result),
+    ['stopped', 'stopped'],
   );
   for (const pid of pids) assert.equal(tryRead(`/proc/${pid}/cmdline`) ?? '', '');
   for (const name of ['sim', 'browser', 'hosts']) assert.ok(!existsSync(join(folder.path, name)), name);
+});
+
+test('a build runs beside the following steps, until one awaits it', async () => {
+  using folder = mkdtempDisposableSync(join(tmpdir(), 'regent-schedule-'));
+  const marker = join(folder.path, 'marker');
+  const events: string[] = [];
+  const steps: readonly ScheduledStep[] = [
+    { name: 'image', mode: 'build', args: ['-e', 'setInterval(() => fs.existsSync(process.argv[1]) && process.exit(), 20)', marker] },
+    { name: 'lint', mode: 'shared', args: ['-e', '0'] },
+    { name: 'cluster', mode: 'shared', awaitsBuild: true, args: ['-e', '0'] },
+  ];
+  await runSteps([steps], {
+    onStart: ({ name }) => void events.push(`${name} starts`),
+    onEnd({ name }) {
+      events.push(`${name} ends`);
+      writeFileSync(marker, '');
+    },
+  });
+  assert.deepEqual(events, ['image starts', 'lint starts', 'lint ends', 'image ends', 'cluster starts', 'cluster ends']);
 });

@@ -2,12 +2,13 @@ import assert from 'node:assert/strict';
 import { globSync } from 'node:fs';
 import { test } from 'node:test';
 import { installationRoot } from '../../../src/util/installation.ts';
+import { selectSteps } from '../../support/journey-steps.ts';
 import { describeOmissions, planRun, type Selection } from '../../support/runner/plan.ts';
 
 const selection = (changes: Partial<Selection>): Selection => ({ named: [], tiers: ['basic'], isFull: false, skipped: [], ...changes });
 
 function stepsOf(changes: Partial<Selection>, simArguments: readonly string[] = []) {
-  return planRun(selection(changes), { reports: '/reports', simArguments, contract: { files: /./, env: {} } }).flat();
+  return planRun(selection(changes), { reports: '/reports', isVerbose: false, simArguments, contract: { files: /./, env: {} } }).flat();
 }
 
 const filesOf = (changes: Partial<Selection>): string[] =>
@@ -52,7 +53,8 @@ test('a named suite runs completely, and --seed runs only that simulation', () =
 
 test('the summary names what did not run, and how to run it', () => {
   assert.deepEqual(describeOmissions(selection({})), [
-    'package, contract, mutants, lab, rig, attacks, hosts, and the rest of python, sim, browser: ./regent test --remaining',
+    "The journeys and CI's other tests: ./regent test --ci",
+    `${filesOf({ tiers: ['remaining'] }).length - filesOf({ tiers: ['ci'] }).length} files that CI leaves out: ./regent test --all`,
     'The slow cases of each suite: add --full',
     'compat, soak, engines, vm: ./regent test SUITE',
   ]);
@@ -71,4 +73,23 @@ test('a skipped file does not run, and the summary names it', () => {
     all.filter((each) => each !== file),
   );
   assert.ok(describeOmissions(selection({ skipped: [file] })).includes(`${file}: skipped`));
+});
+
+test('a step runs in its own journey, after the steps that it needs', () => {
+  assert.deepEqual(selectSteps(['local/restore']), ['local/backup', 'local/purge', 'local/restore']);
+  assert.deepEqual(selectSteps(['local/job']), ['local/job']);
+  assert.deepEqual(selectSteps(['local', 'servers']), selectSteps([]));
+  assert.deepEqual(selectSteps(['job']), []);
+  assert.deepEqual(filesOf({ named: ['journeys'], steps: ['servers/upgrade'] }), ['test/servers/journey/servers.test.ts']);
+});
+
+test('a resumed run has only what has not passed, and the images for it', () => {
+  const full = { tiers: ['basic', 'remaining'], isFull: true } as const;
+  const left = ['lint', 'test/cluster/rig/operations.test.ts'];
+  const passed = [...filesOf(full), ...stepsOf(full).map(({ name }) => name)].filter((name) => !left.includes(name));
+  assert.deepEqual(
+    stepsOf({ ...full, passed }).map(({ name }) => name),
+    ['lint', 'images', 'rig'],
+  );
+  assert.deepEqual(filesOf({ ...full, passed }), left.slice(1));
 });

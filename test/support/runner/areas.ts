@@ -1,0 +1,90 @@
+/** The product's areas. Each has a case on a real cluster in CI, and `--changed` selects its tests by the paths of its sources. */
+import type { StepName } from '../journey-steps.ts';
+
+/** A step of a journey, or the test of a file whose title starts with these words. */
+type ClusterCase = StepName | { readonly file: string; readonly title: string };
+
+export interface Area {
+  readonly commands: readonly string[];
+  /** Matches the paths of the area's sources, of its test files, and of the files with their topics. */
+  readonly paths: RegExp;
+  readonly cases: readonly ClusterCase[];
+}
+
+const tutorial = (title: string): ClusterCase => ({ file: 'test/browser/cluster.test.ts', title });
+const operator = (title: string): ClusterCase => ({ file: 'test/cluster/rig/operator.test.ts', title });
+
+export const areas = {
+  failover: {
+    commands: ['up', 'status', 'verify', 'chaos'],
+    paths: /^src\/(machines|actors|verify)\/|failover|failsafe|rig\/cluster/,
+    cases: [tutorial('a cell that follows the tutorial survives'), tutorial('C1 to C9 hold')],
+  },
+  'Mesos and Calico': { commands: [], paths: /mesos|calico|felix|cni|zookeeper/, cases: [tutorial('C1 to C9 hold')] },
+  gateway: { commands: ['gateway', 'token'], paths: /gateway/, cases: [operator('the token logs in at the gateway')] },
+  notebooks: {
+    commands: [],
+    paths: /^image\/|provision\/image|contract\/image|jupyter\/features\/[^/]+\.test/,
+    cases: [tutorial('notebooks, files and terminals work'), tutorial('after %pip install')],
+  },
+  kernels: { commands: [], paths: /kernel|checkpoint/, cases: [tutorial('a cell counts to 600'), 'local/upgrade'] },
+  storage: {
+    commands: [],
+    paths: /storage|share|brick|heal\b|gluster|name-cache/,
+    cases: [tutorial('C1 to C9 hold'), 'servers/power-cut'],
+  },
+  inspector: {
+    commands: ['inspect', 'history'],
+    paths: /inspector|incident|browser\/[^/]+\.test/,
+    cases: [tutorial("after a restart of the cluster, the tutorial's failover")],
+  },
+  installation: {
+    commands: [],
+    paths: /^(regent|package(-lock)?\.json|npm-lock\.json)$|launcher|test\/package\/[^/]+\.test/,
+    cases: ['local/upgrade'],
+  },
+  upgrades: {
+    commands: ['upgrade'],
+    paths: /upgrade|(provision|local)\/versions|formats|boot-service/,
+    cases: ['local/upgrade', 'servers/upgrade'],
+  },
+  jobs: { commands: ['jobs'], paths: /\bjobs?\b/, cases: ['local/job'] },
+  'rolling changes': { commands: ['apply'], paths: /apply|rollout|changes/, cases: ['local/apply'] },
+  egress: { commands: [], paths: /egress/, cases: ['local/egress'] },
+  'quorum loss': {
+    commands: ['recover', 'snapshot'],
+    paths: /quorum|recover|snapshot|membership|etcd/,
+    cases: ['local/quorum-loss', operator('recover forces a new cluster')],
+  },
+  backups: { commands: ['backup', 'restore'], paths: /backup|restore/, cases: ['local/backup', 'local/restore'] },
+  'earlier versions': { commands: ['versions'], paths: /versions/, cases: ['local/restore'] },
+  'local clusters': { commands: ['down'], paths: /targets\/local\/([^/]+$|lifecycle)|rig\/lifecycle\.test/, cases: ['local/purge'] },
+  'notebook folder': { commands: [], paths: /notebook-dir/, cases: ['local/notebook-dir'] },
+  logins: { commands: ['users'], paths: /logins|oidc|users|accounts/, cases: ['local/logins'] },
+  security: {
+    commands: ['rotate', 'credentials'],
+    paths: /attacks|firewall|packet-rules|policy|confine|secret|tls|certificate|rotat/,
+    cases: ['local/host-attacks', 'local/attacks', 'servers/security', operator('logs, inspect and rotate work')],
+  },
+  SSH: { commands: ['ssh', 'ssh-config', 'cp'], paths: /ssh/, cases: ['servers/commands'] },
+  servers: {
+    commands: ['deploy', 'undeploy'],
+    paths: /targets\/servers|deploy|host-service/,
+    cases: ['servers/upgrade', 'servers/commands', 'servers/power-cut', 'servers/undeploy'],
+  },
+  'existing clusters': {
+    commands: ['run'],
+    paths: /targets\/external|src\/api|contract\/api/,
+    cases: [operator('status finds the cluster')],
+  },
+  maintenance: {
+    commands: ['pause', 'resume', 'switchover', 'drain', 'undrain', 'rebalance', 'scale'],
+    paths: /switchover|drain|evacuation|targets\/operations/,
+    cases: ['pause and resume work', 'switchover works', 'drain empties an agent', 'scale adds a member'].map(operator),
+  },
+  monitoring: {
+    commands: ['logs', 'report', 'doctor'],
+    paths: /monitoring|metrics|alert|doctor/,
+    cases: [operator('daemon and gateway serve metrics'), operator('the report has')],
+  },
+} satisfies Readonly<Record<string, Area>>;
