@@ -30,7 +30,7 @@ export interface PlanOptions {
   readonly contract: { readonly files: RegExp; readonly env: Readonly<Record<string, string>> };
 }
 
-/** These simulation runs fit into the CPU time that the journeys leave. */
+/** These simulation runs fit into the CPU time that CI's other steps leave. */
 const seedsInCi = 50;
 
 /** Each thread of the type checkers infers the statecharts' types again, so one thread needs a fraction of the CPU time. */

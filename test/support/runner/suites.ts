@@ -75,7 +75,8 @@ export const suites: ReadonlyMap<string, Suite> = new Map<string, Suite>([
       ci: /\/(determinism|found|incidents|jobs|quorum-loss|rollout)\.test/,
     },
   ],
-  ['journeys', { ...withClusters, folders: ['cluster/journey', 'servers/journey'], ci: everyFile }],
+  // Three servers leave no CPU time for background steps.
+  ['journeys', { ...withClusters, folders: ['cluster/journey', 'servers/journey'], ci: everyFile, mode: 'alone' }],
   // Of the parallel files, only `routes` changes the host's network.
   [
     'rig',
