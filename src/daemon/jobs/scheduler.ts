@@ -1,7 +1,6 @@
 /** Access to the jobs statechart, which exists only while the cluster statechart serves, and is created again when that reloads. */
 import { randomUUID } from 'node:crypto';
-import { setTimeout as delay } from 'node:timers/promises';
-import type { ActorRefFrom, SnapshotFrom } from 'xstate';
+import { waitFor, type ActorRefFrom, type SnapshotFrom } from 'xstate';
 import { RegentError } from '../../domain/errors.ts';
 import type { Ledger } from '../../domain/jobs/ledger.ts';
 import type { JobCommand, JobRequest } from '../../domain/jobs/requests.ts';
@@ -12,7 +11,6 @@ type JobsActor = ActorRefFrom<typeof jobsMachine>;
 
 /** Twice this is below the deadline of the API's client. */
 const waitMs = 7_000;
-const checkEveryMs = 20;
 
 /** Parameters may be passwords. The inspector, its recordings and `report` copy only enumerable fields. */
 const withHiddenDefinition = (request: JobRequest): JobRequest =>
@@ -43,25 +41,24 @@ export class Scheduler {
 
   /** Waits for the first load. */
   ledger(): Promise<Ledger> {
-    return this.#until(() => this.lastLedger, '');
+    return this.#until(() => this.lastLedger);
   }
 
   /** Resolves to the ledger once the request is durable in it. */
   async submit(request: JobRequest): Promise<Ledger> {
-    let [asked, answer] = [undefined as JobsActor | undefined, null as { readonly error: RegentError | null } | null];
+    let answer: { readonly error: RegentError | null } | null = null;
     using listeners = new DisposableStack();
-    const { error } = await this.#until(() => {
-      const actor = this.#actor;
-      if (answer !== null || actor === undefined || actor === asked) return answer;
-      asked = actor;
-      const subscription = actor.on('job.answered', (event) => void (event.id === request.id && (answer = event)));
+    const ask = (actor: JobsActor): void => {
+      const subscription = actor.on('job.answered', (event) => {
+        if (event.id === request.id) answer = event;
+      });
       listeners.defer(() => {
         subscription.unsubscribe();
         if (answer === null && actor === this.#actor) actor.send({ type: 'job.withdraw', id: request.id });
       });
       actor.send({ type: 'job.request', request: withHiddenDefinition(request) });
-      return answer;
-    }, ' The change may still take effect.');
+    };
+    const { error } = await this.#until(() => answer, ask, ' The change may still take effect.');
     if (error !== null) throw error;
     return this.ledger();
   }
@@ -77,14 +74,36 @@ export class Scheduler {
     return owned.map(({ name }) => name);
   }
 
-  async #until<T>(found: () => T | null, caveat: string): Promise<T> {
-    for (const endMs = performance.now() + waitMs; performance.now() < endMs; await delay(checkEveryMs)) {
+  /**
+   * Waits until `found` returns a value, which is checked after each transition of the jobs actor.
+   *
+   * @param ask called for the current actor, and for each one that replaces it
+   * @throws {RegentError} `REGENT_NOT_NOW` if the cluster is paused, or after `waitMs`
+   */
+  async #until<T>(found: () => T | null, ask?: (actor: JobsActor) => void, caveat = ''): Promise<T> {
+    const signal = AbortSignal.timeout(waitMs);
+    let asked: JobsActor | undefined;
+    for (;;) {
       const value = found();
       if (value !== null) return value;
-      if (this.#cluster.getSnapshot().hasTag('paused'))
+      const cluster = this.#cluster.getSnapshot();
+      if (cluster.hasTag('paused'))
         throw new RegentError('REGENT_NOT_NOW', 'the cluster is paused, and so are its jobs', { next: 'Run `./regent resume`.' });
+      if (signal.aborted || cluster.status !== 'active') throw this.#unavailable(caveat);
+      const actor = this.#actor;
+      // `waitFor` rejects at the deadline, or when its actor stops. The next iteration handles both.
+      if (actor === undefined || actor === asked) {
+        await waitFor(this.#cluster, (next) => next.hasTag('paused') || this.#actor !== actor, { signal }).catch(() => undefined);
+      } else {
+        asked = actor;
+        ask?.(actor);
+        await waitFor(actor, () => found() !== null, { signal }).catch(() => undefined);
+      }
     }
+  }
+
+  #unavailable(caveat: string): RegentError {
     const reason = this.context?.failure?.reason ?? 'no container has responded yet';
-    throw new RegentError('REGENT_NOT_NOW', `the jobs are unavailable: ${reason}`, { next: `Check \`./regent status\`.${caveat}` });
+    return new RegentError('REGENT_NOT_NOW', `the jobs are unavailable: ${reason}`, { next: `Check \`./regent status\`.${caveat}` });
   }
 }
