@@ -1,2 +1,2 @@
-/** Stored service definitions execute this path. */
+/** Service definitions from releases up to 0.5.0 execute this path. */
 import '../targets/local/upkeep.ts';

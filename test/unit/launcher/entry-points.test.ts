@@ -12,7 +12,13 @@ const documented = [
   'src/embedded/mesos/agent.ts',
   'src/provision/image/build.ts',
 ];
-const stored = ['src/cli/main.ts', 'src/provision/keep-bricks.sh', 'src/embedded/calico/bin/calico'];
+const stored = [
+  'src/targets/local/upkeep.ts',
+  'src/targets/servers/parts/floating-address/watch-main.ts',
+  'src/cli/main.ts',
+  'src/provision/keep-bricks.sh',
+  'src/embedded/calico/bin/calico',
+];
 const shims = [
   'src/rig/upkeep.ts',
   'src/rig/image/build.ts',

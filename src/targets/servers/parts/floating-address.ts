@@ -43,7 +43,7 @@ export const floatingAddress: Part = {
       description: `Gateway check of ${name}`,
       program: regentProgram(
         paths.runtime,
-        'src/deploy/parts/floating-address/watch-main.ts',
+        'src/targets/servers/parts/floating-address/watch-main.ts',
         [faultFile(paths), address, ...gateways],
         lowMemoryFlags,
       ),

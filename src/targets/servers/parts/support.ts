@@ -23,7 +23,10 @@ export function secretOf(secrets: Secrets, name: string): string {
 export const pickSecrets = (secrets: Secrets, ...names: readonly string[]): Secrets =>
   Object.fromEntries(Object.entries(secrets).filter(([name]) => names.includes(name)));
 
-/** The command line of a file in `scripts`. */
+/**
+ * Returns the command line of a file in `scripts`. It names the shim that all releases use, because a different path would restart the
+ * unit on an upgrade, and again on a rollback.
+ */
 export function script({ runtime }: HostPaths, name: string, ...args: readonly string[]): readonly string[] {
   return ['/bin/bash', join(runtime.sourceDir, 'src/deploy/parts/scripts', `${name}.sh`), ...args];
 }
