@@ -261,3 +261,16 @@ export const rolloutLabels = {
   replacingFollower: waiting('replacing a follower', 'the rollout to stop a follower', abortRollout),
   replacingLeader: waiting('replacing the leader', 'an updated container to take over as leader', abortRollout),
 } satisfies LabelsByState;
+
+export const incidentsLabels = {
+  standby: stable('standby', 'idle'),
+  starting: stable('first start', 'idle'),
+  healthy: stable('no incident'),
+  suspended: stable('suspended', 'idle'),
+  recording: waiting('recording', 'the cluster to become healthy', 'Check `./regent status`.'),
+  settling: waiting('recovered', 'the cluster to stay healthy', 'No action is needed.'),
+  stopped: stable('stopped', 'idle'),
+  readOnly: stable('read-only', 'idle'),
+  writable: stable('writable'),
+  failing: waiting('cannot save', 'the infra etcd to store the incidents', seeInfraEtcd),
+} as const satisfies LabelsByState;

@@ -188,4 +188,7 @@ export const limits = {
   rolloutCheckMs: 60_000,
   /** Consecutive failed checks that make a new container unhealthy. */
   rolloutChecks: 3,
+
+  /** An incident ends once the cluster has been healthy for this long. */
+  incidentSettleMs: 1_000,
 } as const;

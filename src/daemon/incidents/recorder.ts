@@ -1,7 +1,8 @@
 /**
- * Records incidents from the inspector's feed, which is already redacted. While the statechart runs, it only notes sequence numbers. All
- * copying, compression and I/O happens later, from a timer, and no decision waits for it.
+ * Records incidents from the inspector's feed, which is already redacted. While the cluster statechart runs, the recorder only notes
+ * sequence numbers. All copying, compression and I/O happens later, from a timer, and no decision waits for it.
  */
+import { createActor, type Actor, type TagsFrom } from 'xstate';
 import type { Clock } from '#inspector/clock.ts';
 import type { Feed } from '#inspector/feed.ts';
 import type { FeedEvent, Seq } from '#inspector/feed-format.ts';
@@ -11,6 +12,8 @@ import { Queues } from '../../domain/queues.ts';
 import { shownAsLeader } from '../../inspector/display-names.ts';
 import { clusterIn, routeIn, type ClusterFacts } from '../../inspector/facts.ts';
 import { isHealthy } from '../../inspector/health.ts';
+import { incidentsMachine, type IncidentsEmitted } from '../../machines/incidents.machine.ts';
+import { required } from '../../machines/params.ts';
 import { isNewerFormat, type BaselineTag, type IncidentArchive } from './archive.ts';
 import { Capture } from './capture.ts';
 import { chunkOf } from './chunks.ts';
@@ -18,8 +21,10 @@ import { IncidentSummary } from './summary.ts';
 
 /** How much is recorded before an incident is noticed, and before each change after a long standstill. */
 const leadMs = 10_000;
-/** The delay of the first write, which most failovers do not last. An incident also ends only after this much health. */
-const settleMs = 1_000;
+/** How long before an incident a logged event may be its cause. */
+const maxCauseAgeMs = 1_000;
+/** The delay of the first write, which most failovers do not last. */
+const saveDelayMs = 1_000;
 /** Each write stores the whole recording, so they become rarer as an incident lasts. */
 const maxSaveIntervalMs = 15_000;
 const retryMs = 5_000;
@@ -50,25 +55,33 @@ export interface RecorderOptions {
 
 export class IncidentRecorder {
   readonly #options: RecorderOptions;
+  readonly #actor: Actor<typeof incidentsMachine>;
   readonly #turns = new Queues();
   /** Oldest first. Only the last can be open. */
   #drafts: Draft[] = [];
   /** About one event for each second of the last `leadMs`. */
   readonly #marks: { readonly seq: Seq; readonly atMs: number }[] = [];
-  #hasServed = false;
-  #hasSaved = false;
   /** The event that made the cluster healthy most recently. */
   #healthySeq: Seq | null = null;
-  #wasHealthy = false;
   #outline = '';
   /** The outline of the stored baseline. */
   #baselineKey = '';
   #timer: { readonly dueMs: number; readonly cancel: () => void } | null = null;
-  #isFailing = false;
-  #isStopped = false;
 
   constructor(options: RecorderOptions) {
     this.#options = options;
+    this.#actor = createActor(incidentsMachine, {
+      clock: { setTimeout: (run, delayMs) => options.clock.after(delayMs, run), clearTimeout: (cancel: () => void) => cancel() },
+    });
+    this.#actor.on('*', (event) => {
+      // XState treats a listener's error as unhandled, which would stop the daemon.
+      try {
+        this.#perform(event);
+      } catch (error) {
+        options.onError(error);
+      }
+    });
+    this.#actor.start();
     options.feed.read(
       (event) => this.#note(event),
       () => undefined,
@@ -78,17 +91,21 @@ export class IncidentRecorder {
   /** Stores what is pending, if possible, and then reads from the archive. */
   read<T>(work: (archive: IncidentArchive) => Promise<T>): Promise<T> {
     return this.#turns.add('', async () => {
-      if (!this.#isFailing) await this.#save();
+      if (!this.#is('failing')) await this.#save();
       return work(this.#options.archive);
     });
   }
 
   /** Stores what is pending. A standby that becomes active while all daemons are being stopped has nothing to report. */
   async stop(): Promise<void> {
-    this.#isStopped = true;
+    this.#actor.send({ type: 'recorder.stop' });
     this.#timer?.cancel();
     this.#drafts = this.#drafts.filter(({ id, summary }) => id !== null || summary.hasLoss || summary.recoveredMs !== null);
     if (this.#drafts.length > 0) await this.#turns.add('', () => this.#save());
+  }
+
+  #is(tag: TagsFrom<typeof incidentsMachine>): boolean {
+    return this.#actor.getSnapshot().hasTag(tag);
   }
 
   get #open(): Draft | undefined {
@@ -103,43 +120,60 @@ export class IncidentRecorder {
     }
     if (event.type !== '@inspector.facts' && event.type !== '@inspector.decision') return;
     const facts = clusterIn(this.#options.feed.state);
-    if (facts === null || this.#isStopped) return;
+    if (facts === null || this.#is('stopped')) return;
     if (event.type === '@inspector.decision') this.#open?.summary.noteDecision(event);
-    else if (!this.#noteFacts(facts, seq, atMs)) return;
+    else if (!this.#noteFacts(facts, atMs)) return;
 
     const open = this.#open;
-    if (open === undefined) return this.#outline === this.#baselineKey || !this.#wasHealthy ? undefined : this.#schedule(maxSaveIntervalMs);
+    if (open === undefined)
+      return this.#outline === this.#baselineKey || !this.#is('healthy') ? undefined : this.#schedule(maxSaveIntervalMs);
     open.fromSeq ??= this.#leadSeq();
     const isRecovered = open.summary.recoveredMs !== null;
-    this.#schedule(isRecovered ? settleMs : Math.min(maxSaveIntervalMs, Math.max(settleMs, (atMs - open.openedMs) / 2)));
+    this.#schedule(isRecovered ? saveDelayMs : Math.min(maxSaveIntervalMs, Math.max(saveDelayMs, (atMs - open.openedMs) / 2)));
   }
 
   /** Returns whether the change is worth recording. Routine audits change the facts too, and would crowd out the rest. */
-  #noteFacts(facts: ClusterFacts, seq: Seq, atMs: number): boolean {
-    const isWell = isHealthy(facts);
-    // A pause or a teardown is no incident, and neither is the first start.
-    if (this.#open === undefined && facts.state.startsWith('serving')) {
-      const isTakeover = !this.#hasServed && facts.names.some((holder) => holder !== null);
-      if (isTakeover || (!isWell && this.#healthySeq !== null)) this.#begin(facts, seq, atMs, isTakeover);
-      this.#hasServed = true;
-    }
+  #noteFacts(facts: ClusterFacts, atMs: number): boolean {
+    this.#actor.send({
+      type: 'cluster.observed',
+      condition: isHealthy(facts) ? 'healthy' : facts.state.startsWith('serving') ? 'unhealthy' : 'inactive',
+      hasContainers: facts.names.some((holder) => holder !== null),
+    });
     this.#open?.summary.noteFacts(facts, atMs);
-    if (isWell && !this.#wasHealthy) {
-      this.#healthySeq = seq;
-      this.#schedule(settleMs);
-    }
-    this.#wasHealthy = isWell;
     const before = this.#outline;
     this.#outline = outlineOf(facts);
     return this.#outline !== before;
   }
 
-  #begin(facts: ClusterFacts, seq: Seq, atMs: number, isTakeover: boolean): void {
+  #perform(event: IncidentsEmitted): void {
+    const { archive, feed, onError } = this.#options;
+    switch (event.type) {
+      case 'incident.opened':
+        return this.#begin(event.isTakeover);
+      case 'incident.closed':
+        required(this.#open, 'an open incident').toSeq = feed.state.seq;
+        return this.#saveNow();
+      case 'health.gained':
+        this.#healthySeq = feed.state.seq;
+        return this.#schedule(saveDelayMs);
+      case 'archive.acquired':
+        // This waits its turn, because a read in progress may still cache the previous daemon's index.
+        return void this.#turns.add('', async () => archive.forget());
+      case 'archive.failed':
+        return onError(event.error);
+      case 'save.retry':
+        return this.#schedule(retryMs);
+    }
+  }
+
+  #begin(isTakeover: boolean): void {
     const { feed } = this.#options;
+    const { seq, atMs } = feed.state;
+    const facts = required(clusterIn(feed.state), "the cluster's facts");
     const summary = new IncidentSummary(facts, atMs, isTakeover);
     // A decision is logged before its consequences show in the facts.
     for (const decision of feed.state.decisions)
-      if (decision.seq > (this.#healthySeq ?? seq) && atMs - decision.atMs <= settleMs) summary.noteDecision(decision);
+      if (decision.seq > (this.#healthySeq ?? seq) && atMs - decision.atMs <= maxCauseAgeMs) summary.noteDecision(decision);
     const fromSeq = isTakeover ? seq : Math.max(this.#leadSeq(), this.#healthySeq ?? 0);
     const draft = {
       id: null,
@@ -162,41 +196,34 @@ export class IncidentRecorder {
   #schedule(delayMs: number): void {
     const { clock } = this.#options;
     const dueMs = clock.now() + delayMs;
-    if (this.#isStopped || (this.#timer !== null && this.#timer.dueMs <= dueMs)) return;
+    if (this.#is('stopped') || (this.#timer !== null && this.#timer.dueMs <= dueMs)) return;
     this.#timer?.cancel();
-    const cancel = clock.after(delayMs, () => {
-      this.#timer = null;
-      void this.#turns.add('', () => this.#save());
-    });
-    this.#timer = { dueMs, cancel };
+    this.#timer = { dueMs, cancel: clock.after(delayMs, () => this.#saveNow()) };
+  }
+
+  #saveNow(): void {
+    this.#timer?.cancel();
+    this.#timer = null;
+    void this.#turns.add('', () => this.#save());
   }
 
   async #save(): Promise<void> {
-    const { archive, clock, feed, onError } = this.#options;
-    if (!this.#hasSaved) archive.forget();
-    if (!this.#hasServed) return;
-    this.#hasSaved = true;
+    const { archive, clock, feed } = this.#options;
+    if (this.#is('readOnly')) return archive.forget();
     const facts = clusterIn(feed.state);
     if (facts !== null) archive.noteShownAsLeader(shownAsLeader(facts));
-    const open = this.#open;
-    if (open !== undefined) {
-      const healthyForMs = clock.now() - (open.summary.recoveredMs ?? Infinity);
-      if (healthyForMs >= settleMs) open.toSeq = feed.state.seq;
-      else if (healthyForMs >= 0) this.#schedule(settleMs - healthyForMs);
-      else if (open.id === null) this.#schedule(settleMs);
-    }
+    // An incident can become worth storing through its duration alone.
+    if (this.#open?.id === null) this.#schedule(saveDelayMs);
     this.#drafts = this.#drafts.filter(({ id, toSeq, summary }) => toSeq === null || id !== null || summary.isWorthStoring(clock.now()));
     const drafts = this.#drafts.filter(({ id, summary }) => id !== null || summary.isWorthStoring(clock.now()));
     try {
       // Capture first, because the feed drops its details while the infra etcd is down.
       for (const draft of drafts) await this.#capture(draft);
       for (const draft of drafts) await this.#store(draft);
-      if (this.#open === undefined) await this.#storeBaseline();
-      this.#isFailing = false;
+      if (this.#drafts.length === 0) await this.#storeBaseline();
+      this.#actor.send({ type: 'save.succeeded' });
     } catch (error) {
-      if (!this.#isFailing) onError(error);
-      this.#isFailing = true;
-      if (!isNewerFormat(error)) this.#schedule(retryMs);
+      this.#actor.send({ type: 'save.failed', error, isRetriable: !isNewerFormat(error) });
     }
   }
 
@@ -210,7 +237,8 @@ export class IncidentRecorder {
 
   async #store(draft: Draft): Promise<void> {
     const { archive, clock } = this.#options;
-    const isOver = draft.toSeq !== null;
+    // An incident that closed during this save may have events that only the next save captures.
+    const isOver = draft.toSeq !== null && draft.fromSeq === null;
     draft.id ??= await this.#identify(draft);
     if (draft.isUnsaved) await archive.save({ id: draft.id, ...draft.summary.at(clock.now()) }, draft.capture.bytes);
     draft.isUnsaved = false;
@@ -240,7 +268,7 @@ export class IncidentRecorder {
     const { archive, feed } = this.#options;
     await this.#closeAbandoned((await archive.list()).at(-1));
     const facts = clusterIn(feed.state);
-    if (facts === null || !isHealthy(facts) || this.#isStopped) return;
+    if (facts === null || !isHealthy(facts) || this.#is('stopped')) return;
     const key = outlineOf(facts);
     if (key === this.#baselineKey) return;
     const recording = await chunkOf(recordingLines(feed, { fromSeq: feed.state.seq }) ?? []);

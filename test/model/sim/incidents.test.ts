@@ -9,6 +9,7 @@ import { incidentLimits, incidentOf } from '../../../src/domain/monitoring/incid
 import { fencingDelayMs } from '../../../src/domain/jupyter/right-to-serve.ts';
 import { clusterIn } from '../../../src/inspector/facts.ts';
 import { clusterAt } from '../../../src/inspector/web/cluster-at.ts';
+import { IncidentArchive } from '../../../src/daemon/incidents/archive.ts';
 import { IncidentSummary } from '../../../src/daemon/incidents/summary.ts';
 import { frameOf } from '#inspector/feed-state.ts';
 import { gapsOf, incidentsOf } from '../../../src/inspector/web/incidents.ts';
@@ -209,6 +210,33 @@ test('incidents wait in memory while the store is down, and one that `down` cuts
   );
   assert.ok(codesIn(await replay(restarted, 1)).includes('route.opened'));
   assert.ok(codesIn(await replay(restarted, 2)).includes('leader.died'));
+});
+
+test('an incident that ends during a slow write is stored to its end, and is never marked as stopped', async (t) => {
+  await using site = await RecordedSite.start(4);
+  const heal = site.partition(site.leader);
+  await site.pass(3_500);
+  const started = Promise.withResolvers<void>();
+  const released = Promise.withResolvers<void>();
+  const write = site.store.writeIncidentRecords.bind(site.store);
+  t.mock.method(site.store, 'writeIncidentRecords', async (records) => {
+    started.resolve();
+    await released.promise;
+    return write(records);
+  });
+  const saves = t.mock.method(IncidentArchive.prototype, 'save');
+  await site.world.run(10_000);
+  await started.promise;
+  heal();
+  await site.world.run(40_000);
+  released.resolve();
+
+  const store = await replay(site, 1);
+  assert.equal(clusterAt(store, store.last)?.whole, true);
+  assert.deepEqual(
+    saves.mock.calls.map((call) => call.arguments[0].outcome),
+    ['ongoing', 'recovered'],
+  );
 });
 
 slowTest('a long incident keeps its beginning and its end, within the size limit', async () => {

@@ -12,6 +12,7 @@ import { containerMachine } from '../../../src/machines/container.machine.ts';
 import { deploymentMachine } from '../../../src/machines/deployment.machine.ts';
 import { evacuationMachine } from '../../../src/machines/evacuation.machine.ts';
 import { gatewayMachine } from '../../../src/machines/gateway.machine.ts';
+import { incidentsMachine } from '../../../src/machines/incidents.machine.ts';
 import { jobsMachine } from '../../../src/machines/jobs.machine.ts';
 import { leaderWatchMachine } from '../../../src/machines/leader-watch.machine.ts';
 import { limits } from '../../../src/machines/limits.ts';
@@ -32,6 +33,7 @@ const machines: Readonly<Record<string, AnyStateMachine>> = {
   'deployment.machine.ts': deploymentMachine,
   'evacuation.machine.ts': evacuationMachine,
   'gateway.machine.ts': gatewayMachine,
+  'incidents.machine.ts': incidentsMachine,
   'jobs.machine.ts': jobsMachine,
   'leader-watch.machine.ts': leaderWatchMachine,
   'membership.machine.ts': membershipMachine,
