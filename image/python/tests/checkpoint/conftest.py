@@ -24,7 +24,7 @@ def new_launcher():
 @pytest.fixture(scope="session")
 def old_python():
     """Python 3.10 with pandas 2: see requirements-3.10.txt."""
-    return os.environ.get("REGENT_TEST_OLD_PYTHON") or pytest.skip("needs Python 3.10: run `node test/python/run.ts -m slow`")
+    return os.environ.get("REGENT_TEST_OLD_PYTHON") or pytest.skip("needs Python 3.10: run `node test/support/python/run.ts -m slow`")
 
 
 @pytest.fixture(scope="session")

@@ -11,7 +11,7 @@ from support.checkpoint_notebooks import FOLDER, RELEASES, install_release
 
 from regent_checkpoint.store import Store
 
-# These depend on the image's paths. test/contract/checkpoint/releases.py restores them there.
+# These depend on the image's paths. test/jupyter/features/checkpoint/releases.py restores them there.
 PATHS = {"FOLDER", "sys.path", "working directory"}
 # Stored pickles call these by name, with positional arguments.
 STORED_FUNCTIONS = {

@@ -1,4 +1,4 @@
-"""Real kernels for the checkpoint tests. A new hostname stands for a new container. test/contract/checkpoint uses this without pytest."""
+"""Real kernels for the checkpoint tests. A new hostname stands for a new container. test/jupyter uses this without pytest."""
 
 import ast
 import json

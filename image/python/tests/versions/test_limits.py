@@ -1,4 +1,4 @@
-"""The limits of size and age. test/contract/versions/test_full_share.py has the cases that fill the share."""
+"""The limits of size and age. test/jupyter/features/versions/test_full_share.py has the cases that fill the share."""
 
 import os
 from pathlib import Path

@@ -1,4 +1,4 @@
-"""The containers' current hostnames, from the table that the daemon writes (src/domain/hosts-table.ts)."""
+"""The containers' current hostnames, from the table that the daemon writes (src/domain/containers/hosts-table.ts)."""
 
 import re
 from pathlib import Path

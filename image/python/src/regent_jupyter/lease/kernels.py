@@ -1,6 +1,6 @@
 """
-The kernel lease, part of the watchdog (src/domain/kernel-lease.ts). Kernels and terminals run only while an etcd majority keeps answering
-this container's member. Otherwise they are frozen, because the daemon may remove the member and start them elsewhere.
+The kernel lease, part of the watchdog (src/domain/jupyter/kernel-lease.ts). Kernels and terminals run only while an etcd majority keeps
+answering this container's member. Otherwise they are frozen, because the daemon may remove the member and start them elsewhere.
 """
 
 import os

@@ -1,4 +1,4 @@
-"""Proves to a gateway in failsafe mode that this container holds the serving lease (src/domain/lease-proof.ts). Needs no login."""
+"""Proves to a gateway in failsafe mode that this container holds the serving lease (src/domain/jupyter/lease-proof.ts). Needs no login."""
 
 import socket
 import time

@@ -9,7 +9,7 @@ from . import layout
 from .errors import DoesNotFit
 
 MIB = 1 << 20
-# The daemon's disk guard records its threshold here. A local cluster's guard uses the default: src/domain/disk-guard.ts.
+# The daemon's disk guard records its threshold here. A local cluster's guard uses the default: src/domain/containers/disk-guard.ts.
 _THRESHOLD = f"{layout.ROOT}/run/regent/min-free-disk"
 _DEFAULT_THRESHOLD_BYTES = 1024 * MIB
 # Covers what an installer writes between two checks.

@@ -23,7 +23,7 @@ from regent_jupyter.kernels.server.registry import registry
 from regent_jupyter.kernels.share_probe import TIMEOUT_S, read_share, storage_state
 
 SMALLEST_CLUSTER = 3
-# Its format is src/domain/daemon-report.ts. The daemon replaces it every 5 s.
+# Its format is src/domain/jupyter/daemon-report.ts. The daemon replaces it every 5 s.
 REPORT = Path("/run/regent/daemon-report.json")
 REPORT_EXPIRES_S = 20
 

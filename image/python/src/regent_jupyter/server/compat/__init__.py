@@ -1,5 +1,5 @@
 """
-Adapts server extensions whose assumptions do not hold here. test/compat has a case for each adaptation.
+Adapts server extensions whose assumptions do not hold here. test/jupyter/compat has a case for each adaptation.
 
 May import: kernels, upstream.patch.
 """
