@@ -55,8 +55,8 @@ class Guard(Router):
             route = request.path.removeprefix(self._app.base_url)
             if request.method == "GET" and route in viewers.EMPTY_LISTS:
                 return application.get_handler_delegate(request, viewers.FixedHandler, {"body": viewers.EMPTY_LISTS[route]})
-            if (handler := viewers.handler_for(request, route, handler, self._app.root_dir)) is None:
-                return application.get_handler_delegate(request, Refusal, {"message": "A viewer may not do this."})
+            if (handler := viewers.handler_for(request, route, handler)) is None:
+                return application.get_handler_delegate(request, Refusal, {"message": viewers.REFUSAL})
         elif handler is not WorkspacesHandler:
             return found
         options = found.handler_kwargs

@@ -3,9 +3,11 @@ Everything that a viewer may request. A rule names both the path and the exact h
 that an extension puts in its place can pass. Earlier versions are closed: they may have been saved through a link that is gone.
 """
 
+import asyncio
 import json
 import os
 import re
+from concurrent.futures import ThreadPoolExecutor
 from typing import Any, NamedTuple, override
 from urllib.parse import unquote
 
@@ -19,7 +21,7 @@ from jupyterlab_server.themes_handler import ThemesHandler
 from jupyterlab_server.translations_handler import TranslationsHandler
 from jupyterlab_server.workspaces_handler import WorkspacesHandler
 from tornado.httputil import HTTPServerRequest
-from tornado.web import HTTPError, RequestHandler, authenticated
+from tornado.web import Finish, RequestHandler, authenticated
 
 from regent_jupyter.outputs.handlers import OutputsHandler
 from regent_jupyter.server.status import StatusHandler
@@ -37,10 +39,14 @@ EMPTY_LISTS = {
         "kernelspecs": {"none": {"name": "none", "resources": {}, "spec": {"display_name": "No Kernel", "language": "", "argv": []}}},
     },
 }
+REFUSAL = "A viewer may not do this."
+
+# While the share hangs, viewers must not use up the threads that the rest of Jupyter needs.
+_threads = ThreadPoolExecutor(4)
 
 
 def is_visible(root: str, path: str) -> bool:
-    """False if a link leads out of the root, as one to /shared/home does, or to a hidden file."""
+    """Returns False if the path leads to a hidden file, or out of the root, as a link to /shared/home does. Blocks on the share."""
     try:
         relative = os.path.relpath(os.path.realpath(os.path.join(root, path.strip("/"))), os.path.realpath(root))
     except (OSError, ValueError):
@@ -60,7 +66,30 @@ class FixedHandler(base.APIHandler):
         self.finish(json.dumps(self._body))
 
 
-class ReadOnlyContentsHandler(ContentsHandler):
+class VisiblePathHandler(base.JupyterHandler):
+    """Refuses a request for a path that viewers may not see. The check runs in a thread, so a slow share does not stop the server."""
+
+    @override
+    async def prepare(self, **options: Any) -> None:
+        await super().prepare(**options)
+        if not await asyncio.get_running_loop().run_in_executor(_threads, self.is_path_allowed, self.contents_manager.root_dir):
+            self.set_status(403)
+            raise Finish({"message": REFUSAL})
+
+    def is_path_allowed(self, root: str) -> bool:
+        (path,) = [*self.path_args, *self.path_kwargs.values()]
+        return is_visible(root, path)
+
+
+class VisibleCheckpointsHandler(VisiblePathHandler, CheckpointsHandler):
+    """Lists the checkpoints of a visible file."""
+
+
+class VisibleFileHandler(VisiblePathHandler, base.AuthenticatedFileHandler):
+    """Downloads a visible file."""
+
+
+class ReadOnlyContentsHandler(VisiblePathHandler, ContentsHandler):
     """JupyterLab neither saves nor checkpoints a file that is not writable."""
 
     @override
@@ -70,21 +99,24 @@ class ReadOnlyContentsHandler(ContentsHandler):
         super()._finish_model(model, location)
 
 
-class VisibleOutputsHandler(OutputsHandler):
+class VisibleOutputsHandler(VisiblePathHandler, OutputsHandler):
     @override
-    def get_json_body(self) -> dict[str, Any] | None:
+    def is_path_allowed(self, root: str) -> bool:
+        path = self.get_json_body().get("path")
+        return isinstance(path, str) and is_visible(root, path) and os.path.isfile(os.path.join(root, path.strip("/")))
+
+    @override
+    def get_json_body(self) -> dict[str, Any]:
         body = super().get_json_body()
-        root, path = self.contents_manager.root_dir, body.get("path") if isinstance(body, dict) else None
-        if not (body and isinstance(path, str) and is_visible(root, path) and os.path.isfile(os.path.join(root, path.strip("/")))):
-            raise HTTPError(403)
-        return body | {"elsewhere": False}
+        return body | {"elsewhere": False} if isinstance(body, dict) else {}
 
 
 class Rule(NamedTuple):
     methods: str
-    # Matches the decoded path below the base URL. The group `file` is a path in the root folder.
+    # Matches the decoded path below the base URL.
     pattern: str
     handler: type[RequestHandler]
+    # A route that names a file in the root folder needs a VisiblePathHandler here.
     substitute: type[RequestHandler] | None = None
 
 
@@ -106,24 +138,20 @@ RULES = (
     Rule("GET", "api/me", IdentityHandler),
     Rule("GET", "api/status", APIStatusHandler),
     Rule("GET", "api/events/subscribe", SubscribeWebsocket),
-    Rule("GET", "api/contents(?P<file>.*)/checkpoints", CheckpointsHandler),
-    Rule("GET", "api/contents(?P<file>.*)", ContentsHandler, ReadOnlyContentsHandler),
-    Rule("GET HEAD", "files/(?P<file>.*)", base.AuthenticatedFileHandler),
+    Rule("GET", "api/contents.*/checkpoints", CheckpointsHandler, VisibleCheckpointsHandler),
+    Rule("GET", "api/contents.*", ContentsHandler, ReadOnlyContentsHandler),
+    Rule("GET HEAD", "files/.*", base.AuthenticatedFileHandler, VisibleFileHandler),
     Rule("GET", "api/regent/status", StatusHandler),
     Rule("POST", "api/regent/outputs/follow", OutputsHandler, VisibleOutputsHandler),
 )
 
 
-def handler_for(request: HTTPServerRequest, route: str, handler: object, root: str) -> type[RequestHandler] | None:
+def handler_for(request: HTTPServerRequest, route: str, handler: object) -> type[RequestHandler] | None:
     """`route` is the path below the base URL, and `handler` the class that Jupyter has chosen for it. None refuses the request."""
     length = request.headers.get("Content-Length", "0")
     if "Transfer-Encoding" in request.headers or not length.isdecimal() or int(length) > MAX_BODY_BYTES:
         return None
     for rule in RULES:
-        if (
-            rule.handler is handler
-            and request.method in rule.methods.split()
-            and (match := re.fullmatch(rule.pattern, unquote(route), re.S))
-        ):
-            return (rule.substitute or rule.handler) if all(is_visible(root, file) for file in match.groupdict().values()) else None
+        if rule.handler is handler and request.method in rule.methods.split() and re.fullmatch(rule.pattern, unquote(route), re.S):
+            return rule.substitute or rule.handler
     return None
