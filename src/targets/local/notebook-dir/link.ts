@@ -13,14 +13,15 @@ const asideName = 'notebooks-on-share';
 
 const statusOf = (path: string): ReturnType<typeof lstatSync> => lstatSync(path, { throwIfNoEntry: false });
 const isOwnLink = (path: string): boolean => statusOf(path)?.isSymbolicLink() === true && readlinkSync(path) === notebookDirMountPoint;
+const isFolder = (path: string): boolean => statusOf(path)?.isDirectory() === true;
+const isEmptyFolder = (path: string): boolean => isFolder(path) && readdirSync(path).length === 0;
 
-/** Every step can be interrupted and repeated. */
+/** Sets the share's notebooks aside, and creates the link. Every step can be interrupted and repeated. */
 export function linkNotebooks(share: string): void {
   const notebooks = join(share, 'notebooks');
   if (isOwnLink(notebooks)) return;
-  const found = statusOf(notebooks);
-  if (found?.isDirectory() === true && readdirSync(notebooks).length === 0) rmdirSync(notebooks);
-  else if (found !== undefined) renameSync(notebooks, freeAsidePath(share));
+  if (isEmptyFolder(notebooks)) rmdirSync(notebooks);
+  else if (statusOf(notebooks) !== undefined) renameSync(notebooks, freeAsidePath(share));
   symlinkSync(notebookDirMountPoint, notebooks);
   const { uid, gid } = lstatSync(share);
   lchownSync(notebooks, uid, gid);
@@ -31,12 +32,18 @@ function freeAsidePath(share: string, number = 1): string {
   return statusOf(path) === undefined ? path : freeAsidePath(share, number + 1);
 }
 
+/** Removes the link, and moves the share's notebooks back. Every step can be interrupted and repeated. */
 export function unlinkNotebooks(share: string): void {
   const notebooks = join(share, 'notebooks');
-  if (!isOwnLink(notebooks)) return;
-  unlinkSync(notebooks);
-  if (statusOf(join(share, asideName))?.isDirectory() === true) renameSync(join(share, asideName), notebooks);
-  chownShare(share);
+  const aside = join(share, asideName);
+  const wasLinked = isOwnLink(notebooks);
+  if (wasLinked) unlinkSync(notebooks);
+  // After a crash here or in `linkNotebooks`, the link is missing, and the next start creates an empty folder in its place.
+  if (isFolder(aside)) {
+    if (isEmptyFolder(notebooks)) rmdirSync(notebooks);
+    if (statusOf(notebooks) === undefined) renameSync(aside, notebooks);
+  }
+  if (wasLinked) chownShare(share);
 }
 
 /** Makes /shared/notebooks follow the setting. Returns a note for each folder of notebooks that Jupyter does not show. */
