@@ -50,6 +50,8 @@ export interface Run {
   readonly state: 'queued' | 'running' | 'ended';
   /** The run's state when its kernel was lost; null if the kernel was not lost. */
   readonly lost: 'queued' | 'running' | null;
+  /** A message for the user, if the kernel was lost for a reason that would recur, such as the memory limit. */
+  readonly lostReason?: string | null;
   /** The server does not merge this run, because the file no longer matches the notebook in which it ran. */
   readonly isConflict: boolean;
   /** The page that started the run has disconnected, and the run is unfinished or has output that is in no file. */

@@ -7,6 +7,8 @@ import type { NotebookRuns } from './notebook-runs.ts';
 interface Message {
   readonly text: string;
   readonly actions: Readonly<Record<string, () => void>>;
+  /** The text gets several lines instead of one. */
+  readonly isLong?: boolean;
 }
 
 const excerptLength = 30;
@@ -27,7 +29,8 @@ export class Banner extends Widget {
   }
 
   refresh(): void {
-    const [before, message] = [this.#message, this.#offer() ?? this.#lost() ?? this.#progress()];
+    const before = this.#message;
+    const message = this.#offer() ?? this.#lost() ?? this.#progress();
     this.#message = message;
     if (message?.text === before?.text) return;
     const text = Object.assign(document.createElement('span'), { textContent: message?.text, title: message?.text });
@@ -38,7 +41,9 @@ export class Banner extends Widget {
     });
     this.node.replaceChildren(text, ...buttons);
     this.toggleClass('regent-mod-warning', buttons.length > 0);
+    this.toggleClass('regent-mod-long', message?.isLong === true);
     this.setHidden(message === undefined);
+    this.parent?.fit();
   }
 
   #lost(): Message | undefined {
@@ -46,8 +51,9 @@ export class Banner extends Widget {
     if (lost.length === 0) return undefined;
     const interrupted = lost.filter((run) => run.lost === 'running');
     const queued = lost.filter((run) => run.lost === 'queued');
+    const reason = lost.findLast((run) => run.lostReason)?.lostReason;
     const sentences = [
-      'The kernel was lost.',
+      reason ?? 'The kernel was lost.',
       ...interrupted.map((run) => `${this.#names([run])} (${excerpt(run)}) was interrupted.`),
       ...(queued.length > 0 ? [`${this.#names(queued)} never ran.`] : []),
     ];
@@ -57,7 +63,8 @@ export class Banner extends Widget {
       void sessionContext.ready.then(() => NotebookActions.runCells(content, cells, sessionContext));
     };
     const label = lost.length > 1 ? 'Run these cells' : 'Run this cell';
-    return { text: sentences.join(' '), actions: { [label]: run, Dismiss: () => this.#runs.settle('dismiss', lost) } };
+    const dismiss = (): void => this.#runs.settle('dismiss', lost);
+    return { text: sentences.join(' '), actions: { ...(!reason && { [label]: run }), Dismiss: dismiss }, isLong: Boolean(reason) };
   }
 
   #offer(): Message | undefined {

@@ -21,6 +21,15 @@ def available_bytes() -> int:
     return available
 
 
+def limit_bytes() -> int | None:
+    """Returns the container's memory limit, or None if it has none below the host's memory."""
+    lowest = total = _sum(Path("/proc/meminfo"), ("MemTotal:",)) << 10
+    for limit, _ in CGROUPS:
+        with suppress(OSError, ValueError):
+            lowest = min(lowest, int(_read(limit)))
+    return lowest if lowest < total else None
+
+
 def own_bytes() -> int:
     return _sum(Path("/proc/self/status"), ("RssAnon:",)) << 10
 

@@ -43,6 +43,7 @@ def _view(path: str, run: Run, entry: Entry, cursor: Any) -> Json | None:
         "hint": run.hint,
         "state": run.state,
         "lost": lost,
+        "lostReason": run.lost_reason,
         "isConflict": entry.status == "conflict",
         "isUnsaved": is_unsaved,
         "count": run.count,

@@ -122,10 +122,11 @@ class Journal:
                 recording.run.is_attended = recording.owner in owners
                 self._touch(recording.run)
 
-    def mark_lost(self, held: Collection[str] = ()) -> None:
-        """The user did not ask for the end of the unfinished runs. The `held` ones will go to the next process."""
+    def mark_lost(self, held: Collection[str] = (), reason: str | None = None) -> None:
+        """Marks the unfinished runs as ended against the user's will. The `held` ones will go to the next process."""
         for run in self._unfinished(held):
             run.lost = run.lost or run.state
+            run.lost_reason = reason
             self._touch(run)
 
     def on_exit(self, held: Collection[str]) -> None:

@@ -45,6 +45,8 @@ class Run:
     revision: int = 0
     content_revision: int = 0
     pieces: dict[int, Piece] = field(default_factory=dict)
+    # A message for the user, if the kernel was lost for a reason that would recur. Journals up to 0.5.0 lack this field.
+    lost_reason: str | None = None
 
     @property
     def cell_key(self) -> tuple[str, str]:
@@ -109,6 +111,6 @@ class Runs:
         runs = dict(self.by_id)
         for run in update["changed"]:
             pieces = {number: Piece(at, output) if output else runs[run["id"]].pieces[number] for number, at, output in run["pieces"]}
-            values: Json = {one.name: run[one.name] for one in fields(Run)} | {"pieces": pieces}
+            values: Json = {one.name: run[one.name] for one in fields(Run) if one.name in run} | {"pieces": pieces}
             runs[run["id"]] = Run(**values)
         return Runs({run_id: runs[run_id] for run_id in update["ids"]}, update["revision"])

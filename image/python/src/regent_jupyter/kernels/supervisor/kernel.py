@@ -19,7 +19,7 @@ from ..link import Json
 from .backlog import Backlog, Entry
 from .channels import Channels, message
 from .hosted import Client, Hosted
-from .kill_report import KillReport
+from .kill_report import KillReport, out_of_memory_message
 from .launcher import Launcher
 from .widgets import Cause, Widgets
 
@@ -64,7 +64,10 @@ class Kernel(Hosted):
         self._has_iopub = False
         self._held: list[tuple[str, str, list[bytes]]] = []
         self._owners: dict[str, str] = {}
-        self._cells: set[str] = set()
+        # The header of each running cell's request, by its id.
+        self._cells: dict[str, bytes] = {}
+        # Why the previous process was killed, if no cell was running that could show it.
+        self._unreported_kill: str | None = None
         # The requests that hold up the shell: cells from when they are sent, and callbacks of widgets while they run.
         self._blocking: set[str] = set()
         self._widgets = Widgets(self)
@@ -214,20 +217,32 @@ class Kernel(Hosted):
         await asyncio.sleep(LAST_MESSAGES_S)
         channels.close()
         self._channels, self._has_iopub, self.exit_code = None, False, code
+        reason = out_of_memory_message() if code == -signal.SIGKILL and report.write() else None
+        self._explain_kill(reason)
         self._owners.clear()
         self._cells.clear()
         self._blocking.clear()
         self._reset_widgets()
         held = {str(_object(parts[0]).get("msg_id")) for _, _, parts in self._held}
         if not self._is_exit_requested:
-            self.journal.mark_lost(held)
+            self.journal.mark_lost(held, reason)
         self.journal.on_exit(held)
         while self._own_requests:
             if not (reply := self._own_requests.popitem()[1]).done():
                 reply.set_exception(ConnectionError("the kernel has exited"))
-        if code == -signal.SIGKILL:
-            report.write()
         self.changed()
+
+    def _explain_kill(self, reason: str | None) -> None:
+        """Shows the reason as an error of the running cells, or else above the output of the next cell."""
+        self._unreported_kill = None if self._cells else reason
+        if reason:
+            for parent in self._cells.values():
+                self._add_output("error", {"ename": "OutOfMemory", "evalue": reason, "traceback": [reason]}, parent)
+
+    def _add_output(self, kind: str, content: Json, parent: bytes) -> None:
+        parts = message(kind, content, self._session, parent)
+        self.publish(Entry("iopub", parts, is_essential=True))
+        self.journal.on_message(kind, str(_object(parent).get("msg_id")), parts)
 
     async def _shake_hands(self) -> None:
         """Output is lost until the subscription has reached the kernel, so inputs wait until a broadcast has arrived."""
@@ -264,6 +279,10 @@ class Kernel(Hosted):
             with _tracking_widgets():
                 parts = self._widgets.on_broadcast(kind, Cause(parts[1], parent), parts)
             self.publish(Entry(channel, parts, is_essential=kind in ESSENTIAL))
+            if kind == "execute_input" and self._unreported_kill:
+                notice = f"regent: this kernel has restarted since its last cell. {self._unreported_kill}\n"
+                self._unreported_kill = None
+                self._add_output("stream", {"name": "stderr", "text": notice}, parts[1])
         self.journal.on_message(kind, request, parts)
 
     def _on_status(self, request: str, request_kind: object, parts: list[bytes]) -> None:
@@ -275,7 +294,10 @@ class Kernel(Hosted):
         if request_kind == "comm_msg":
             (self._blocking.add if is_busy else self._blocking.discard)(request)
         elif is_cell:
-            (self._cells.add if is_busy else self._cells.discard)(request)
+            if is_busy:
+                self._cells[request] = parts[1]
+            else:
+                self._cells.pop(request, None)
             self.active_at = time.time()
             self.changed()
 

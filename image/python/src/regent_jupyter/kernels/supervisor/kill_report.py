@@ -1,11 +1,15 @@
-"""Tells the daemon about a kernel that was killed, and whether memory was the cause."""
+"""Reports a killed kernel to the daemon, and explains to the user if memory was the cause."""
 
 import json
+import math
+import re
+import socket
 from contextlib import suppress
 from datetime import UTC, datetime
 from pathlib import Path
 from typing import ClassVar
 
+from regent_checkpoint.memory import limit_bytes
 from regent_jupyter.container.share import NOTEBOOK_DIR
 
 REPORTS = "/run/regent/jupyter/events.jsonl"
@@ -25,6 +29,19 @@ def _oom_kills() -> int | None:
     return None
 
 
+def out_of_memory_message() -> str:
+    """Names the container's memory limit, and the command that raises it."""
+    if (limit := limit_bytes()) is None:
+        return "The kernel was killed because the host ran out of memory."
+    # A container's hostname is its task id.
+    cluster = re.sub(r"-s\d+-g\d+-i\d+$", "", socket.gethostname())
+    selector = "" if cluster == "regent" else f" --name {cluster}"
+    return (
+        f"The kernel was killed because memory ran out. Its container is limited to {limit >> 20} MiB, shared by all its kernels. "
+        f"Use less memory, or raise the limit with `./regent apply --mem {math.ceil(2 * limit / 2**30)}G{selector}`."
+    )
+
+
 class KillReport:
     """Create it when the process starts."""
 
@@ -39,9 +56,10 @@ class KillReport:
     def cancel(self) -> None:
         self._is_wanted = True
 
-    def write(self) -> None:
+    def write(self) -> bool:
+        """Reports the kill, unless it was requested. Returns whether memory is known to be the cause."""
         if self._is_wanted:
-            return
+            return False
         kills, is_out_of_memory = _oom_kills(), None
         if kills is not None and self._kills_before is not None:
             explained = max(KillReport._explained, self._kills_before)
@@ -50,3 +68,4 @@ class KillReport:
         at = datetime.now(UTC).isoformat(timespec="milliseconds").replace("+00:00", "Z")
         with suppress(OSError), open(REPORTS, "a") as reports:
             reports.write(json.dumps({"kernelOf": self._notebook, "outOfMemory": is_out_of_memory, "at": at}) + "\n")
+        return bool(is_out_of_memory)
