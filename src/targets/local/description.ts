@@ -21,6 +21,11 @@ export interface LocalAgent {
   readonly cniConfigDir: string;
 }
 
+export interface HostGroup {
+  readonly name: string;
+  readonly gid: number;
+}
+
 /** A folder of the host that is Jupyter's root, as it was when the cluster started. */
 export interface NotebookDir {
   /** The value of the setting. */
@@ -30,6 +35,8 @@ export interface NotebookDir {
   /** The owner and group of the files that containers create. */
   readonly uid: number;
   readonly gid: number;
+  /** The owner's other groups. Absent if the file system cannot map them, or if release 0.5.0 started the cluster. */
+  readonly groups?: readonly HostGroup[];
   /** Where its file system is mounted. */
   readonly mountPoint: string;
   /** `DEVICE:INODE`, which holds until a reboot. */

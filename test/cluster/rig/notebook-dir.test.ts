@@ -11,6 +11,7 @@ import { readSettings } from '../../../src/domain/settings.ts';
 import { clusterPaths, writeDescription, type LocalCluster } from '../../../src/targets/local/description.ts';
 import { removeFolder, unmountUnder } from '../../../src/targets/local/mounts.ts';
 import { chooseNotebookDir } from '../../../src/targets/local/notebook-dir/choose.ts';
+import { containerGroups } from '../../../src/targets/local/notebook-dir/id-map.ts';
 import { linkNotebooks, unlinkNotebooks } from '../../../src/targets/local/notebook-dir/link.ts';
 import { mountNotebookDir, notebookDirWarnings } from '../../../src/targets/local/notebook-dir/mount.ts';
 import { refuseNamedFiles, refuseRepository } from '../../../src/targets/local/notebook-dir/named-files.ts';
@@ -150,6 +151,39 @@ for (const [owner, group, expected] of [
     assert.deepEqual([statSync(folder).uid, statSync(folder).gid], [owner, group]);
   });
 
+for (const [owner, group] of [
+  [uid, gid],
+  [1000, 1000],
+  [1001, 100],
+] as const)
+  test(`hundreds of groups of the owner ${owner}:${group} apply in the folder, and are no groups of the image`, async () => {
+    const used = [42, 1000, 41300, 65534, 1_500_000_000].filter((each) => each !== group);
+    const unused = Array.from({ length: 400 }, (_, k) => 50_000 + 2 * k);
+    // The last one appears as gid 42.
+    const refused = [0, 2_100_000_042];
+    const cluster = await describeCluster(userFolder('a', owner, group));
+    const groups = [...used, ...unused, ...refused].map((each) => ({ name: `g${each}`, gid: each }));
+    const notebookDir = { ...(cluster.notebookDir ?? assert.fail()), groups };
+    for (const each of [...used, ...refused, 43]) sh(`install -m 660 -g ${each} /dev/null a/${each}`);
+    sh('install -d -m 2770 -g 41300 a/team');
+    await mountNotebookDir({ ...cluster, notebookDir });
+
+    const gids = containerGroups(notebookDir).map((each) => each.gid);
+    assert.ok(Math.min(...gids) > 65_535);
+    const asMember = `cd storage/notebook-dir; setpriv --reuid=1000 --regid=1000 --groups=${gids.join()}`;
+    assert.equal(sh(`${asMember} find . -type f -writable -printf '%f\\n' | sort -n`), `${used.join('\n')}\n`);
+    sh(`${asMember} touch new team/new`);
+    assert.equal(sh('stat -c %u:%g a/new a/team/new'), `${owner}:${group}\n${owner}:41300\n`);
+  });
+
+test('a cluster that release 0.5.0 has started keeps its ids when its mount is repaired', async () => {
+  const cluster = await describeCluster(userFolder('a'));
+  const { groups: _, ...notebookDir } = cluster.notebookDir ?? assert.fail();
+  sh('install -g 41300 /dev/null a/file');
+  await mountNotebookDir({ ...cluster, notebookDir });
+  assert.equal(asContainerUser('stat -c %u:%g . file'), '1000:1000\n0:41300\n');
+});
+
 test("mounts inside the folder stay invisible and mounted, and removing the cluster's folders deletes nothing", async () => {
   const folder = userFolder('a');
   sh('mount --bind . .; mount --make-shared .');
@@ -183,6 +217,24 @@ test("the share's notebooks are set aside, and return", () => {
   unlinkNotebooks(share);
   unlinkNotebooks(share);
   assert.equal(sh('cd share; grep -r . | sort'), 'notebooks-on-share-2/a:2\nnotebooks/a:1\n');
+});
+
+for (const [step, script] of Object.entries({
+  'there is neither a link nor a folder': 'rm share/notebooks',
+  'the next start has created an empty folder': 'rm share/notebooks; mkdir share/notebooks',
+}))
+  test(`the share's notebooks return after a crash, when ${step}`, () => {
+    sh('mkdir -p share/notebooks; echo 1 > share/notebooks/a');
+    linkNotebooks(join(work, 'share'));
+    sh(script);
+    unlinkNotebooks(join(work, 'share'));
+    assert.equal(sh('cd share; grep -r .'), 'notebooks/a:1\n');
+  });
+
+test("the share's notebooks stay aside if others have taken their place", () => {
+  sh('mkdir -p share/notebooks share/notebooks-on-share; echo 1 > share/notebooks-on-share/a; echo 2 > share/notebooks/a');
+  unlinkNotebooks(join(work, 'share'));
+  assert.equal(sh('cd share; grep -r . | sort'), 'notebooks-on-share/a:1\nnotebooks/a:2\n');
 });
 
 function archive(): Buffer {

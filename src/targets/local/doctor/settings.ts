@@ -5,7 +5,7 @@ import { clusterPids } from '../cgroups.ts';
 import { bridgePortChecks, hostChecks, isRoot, needsRoot } from '../host-checks.ts';
 import { readDescription } from '../description.ts';
 import { chooseNotebookDir } from '../notebook-dir/choose.ts';
-import { nestedMountWarnings, notebookDirWarnings } from '../notebook-dir/mount.ts';
+import { limitationsOf, nestedMountWarnings, notebookDirWarnings } from '../notebook-dir/mount.ts';
 import { checkPool, masterPorts } from '../settings.ts';
 import { configPath } from '../access/cluster-files.ts';
 import type { Output } from '../../../util/output.ts';
@@ -77,7 +77,7 @@ async function checkFolder(settings: Settings, isNamed: boolean): Promise<Result
   const running = isStarted(settings.name) ? readDescription(settings.name) : null;
   const folder = running?.notebookDir ?? (await chooseNotebookDir(settings, isNamed));
   if (folder === undefined) return null;
-  const problems = running === null ? nestedMountWarnings(folder.path) : notebookDirWarnings(running);
+  const problems = running === null ? [...nestedMountWarnings(folder.path), ...limitationsOf(folder)] : notebookDirWarnings(running);
   if (problems.length > 0) return warning(problems.join('; '), 'See docs/notebook-dir.md.');
   return ok(`"${folder.path}"; new files belong to ${folder.uid}:${folder.gid}`);
 }

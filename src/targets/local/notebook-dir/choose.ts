@@ -12,7 +12,8 @@ import { tryCommand } from '../../../util/process.ts';
 import { isUserMountPath, readFormerDescription, stateRoot, type NotebookDir } from '../description.ts';
 import { isMountPoint, mounts, unescapeField } from '../mounts.ts';
 import { otherClusters } from '../settings.ts';
-import { identityOf, requireMountable } from './mount.ts';
+import { readOtherGroups } from './groups.ts';
+import { identityOf, isMountable, requireMountable } from './mount.ts';
 import { refuseNamedFiles } from './named-files.ts';
 import { contains, isAtOrBelow, overlaps, placeOf, type Place } from './place.ts';
 
@@ -83,6 +84,9 @@ export async function chooseNotebookDir(settings: Settings, isNamed: boolean): P
   const gid = Number(status.gid) || accounts.find((account) => account.uid === uid)?.gid || uid;
   const folder = { given, path, uid, gid, mountPoint: mount.path, identity: identityOf(status) };
   refuseClaimed(name, folder);
+  const withGroups = { ...folder, groups: await readOtherGroups(uid, gid) };
+  if (await isMountable(withGroups)) return withGroups;
+  // Without its owner's groups, a folder of 1000:1000 needs no idmapped mount.
   await requireMountable(folder, mount.type);
   return folder;
 }

@@ -2,7 +2,7 @@
  * Mounts the user's folder beside each agent's share, inside the folder that containers already bind. Below the share, the kernel would
  * detach it whenever a lookup there fails, and every access would wait for GlusterFS.
  */
-import { mkdirSync, statSync, type BigIntStats } from 'node:fs';
+import { chmodSync, mkdirSync, rmSync, statSync, writeFileSync, type BigIntStats } from 'node:fs';
 import { join } from 'node:path';
 import { MachineError } from '../../../domain/errors.ts';
 import { hint } from '../../../domain/hint.ts';
@@ -13,19 +13,34 @@ import { freeMibAt } from '../../../util/files.ts';
 import { tryCommand, type CommandResult } from '../../../util/process.ts';
 import type { LocalAgent, LocalCluster, NotebookDir } from '../description.ts';
 import { isMountPoint, mounts } from '../mounts.ts';
+import { collidingPaths, linkedPaths } from './host-paths.ts';
+import { containerGroups, idMaps } from './id-map.ts';
 
 export const identityOf = ({ dev, ino }: BigIntStats): string => `${dev}:${ino}`;
 
 export const notebookMountOf = ({ storageDir }: LocalAgent): string => join(storageDir, notebookDirName);
 
-/** Must precede the mount of the agent's storage folder, which is read-only. Without permissions, it never passes for an empty folder. */
+/**
+ * Creates the mount point, and beside it the description that each container reads when it starts (regent_jupyter/notebook_dir/setup.py).
+ * This must precede the mount of the agent's storage folder, which is read-only.
+ */
 export function createNotebookMountPoint({ notebookDir }: LocalCluster, agent: LocalAgent): void {
-  if (notebookDir !== undefined && !isMountPoint(agent.storageDir)) mkdirSync(notebookMountOf(agent), { recursive: true, mode: 0 });
+  if (isMountPoint(agent.storageDir)) return;
+  const description = `${notebookMountOf(agent)}.json`;
+  rmSync(description, { force: true });
+  if (notebookDir === undefined) return;
+  // Without permissions, the mount point never passes for an empty folder.
+  mkdirSync(notebookMountOf(agent), { recursive: true, mode: 0 });
+  writeFileSync(description, JSON.stringify({ paths: linkedPaths(notebookDir), groups: containerGroups(notebookDir) }));
+  chmodSync(description, 0o644);
 }
 
-function runHelper({ path, identity, uid, gid }: NotebookDir, targets: readonly string[]): Promise<CommandResult> {
-  return tryCommand('python3', ['-IBS', join(import.meta.dirname, 'mount_folder.py'), path, identity, `${uid}`, `${gid}`, ...targets]);
+function runHelper(folder: NotebookDir, targets: readonly string[]): Promise<CommandResult> {
+  const helper = join(import.meta.dirname, 'mount_folder.py');
+  return tryCommand('python3', ['-IBS', helper, folder.path, folder.identity, `${folder.uid}`, ...idMaps(folder), ...targets]);
 }
+
+export const isMountable = async (folder: NotebookDir): Promise<boolean> => (await runHelper(folder, [])).exitCode === 0;
 
 /** @throws {MachineError} unless the kernel can mount the folder for its owner */
 export async function requireMountable(folder: NotebookDir, fileSystem: string): Promise<void> {
@@ -70,6 +85,18 @@ export function notebookDirWarnings({ name, notebookDir }: LocalCluster): readon
     ...(Number(status.uid) === uid ? [] : [`notebook-dir: "${path}" has another owner now. ${restartAdvice(name)} with --notebook-dir`]),
     ...nestedMountWarnings(path),
     ...(freeMib < minFreeMib ? [`notebook-dir: only ${freeMib} MiB are free on the disk of "${path}"`] : []),
+  ];
+}
+
+/** Describes what will work on the host but not in the containers. For a folder that has just been chosen. */
+export function limitationsOf(folder: NotebookDir): readonly string[] {
+  return [
+    ...collidingPaths(folder).map(
+      (path) => `notebook-dir: containers use "${path}" themselves, so links and git worktrees that name this path do not work there`,
+    ),
+    ...(folder.groups === undefined
+      ? [`notebook-dir: the owner's other groups do not apply, because "${folder.path}" cannot have an idmapped mount`]
+      : []),
   ];
 }
 

@@ -1,6 +1,6 @@
 """
-mount_folder.py FOLDER DEVICE:INODE UID GID [TARGET…]: mounts a user's folder on each target, so that UID and GID appear as the containers'
-user. Without a target, it only checks that the kernel can do so.
+mount_folder.py FOLDER DEVICE:INODE UID UID_MAP GID_MAP [TARGET…]: mounts the folder of the user UID on each target, with the id maps of
+id-map.ts unless they are empty. Without a target, it only checks that the kernel can do so.
 
 mount(8) can map ids only from util-linux 2.39 on, and would resolve the path again after it has been checked.
 """
@@ -10,8 +10,6 @@ import os
 import struct
 import sys
 
-CONTAINER_ID = 1000
-ID_COUNT = 2**32 - 1
 # These numbers are the same on all architectures that have the calls.
 OPEN_TREE, MOVE_MOUNT, MOUNT_SETATTR = 428, 429, 442
 AT_FDCWD, AT_EMPTY_PATH, OPEN_TREE_CLONE, MOVE_MOUNT_F_EMPTY_PATH = -100, 0x1000, 1, 4
@@ -28,16 +26,7 @@ def syscall(*arguments: int | bytes) -> int:
     return result
 
 
-def swapping(host_id: int) -> str:
-    """An id map that swaps two ids. It covers all others too, because not even root can back up a file of an unmapped owner."""
-    low, high = sorted((host_id, CONTAINER_ID))
-    if low == high:
-        return f"0 0 {ID_COUNT}\n"
-    ranges = ((0, 0, low), (low, high, 1), (low + 1, low + 1, high - low - 1), (high, low, 1), (high + 1, high + 1, ID_COUNT - high - 1))
-    return "".join(f"{on_disk} {shown} {count}\n" for on_disk, shown, count in ranges if count > 0)
-
-
-def open_user_namespace(uid: int, gid: int) -> int:
+def open_user_namespace(uid_map: str, gid_map: str) -> int:
     """The namespace only carries the maps. Its one process exits when this one does."""
     (status, report), (hold, release) = os.pipe(), os.pipe()
     if (child := os.fork()) == 0:
@@ -47,9 +36,9 @@ def open_user_namespace(uid: int, gid: int) -> int:
         os._exit(0)
     if code := os.read(status, 1)[0]:
         raise OSError(code, f"cannot create a user namespace: {os.strerror(code)}")
-    for name, host_id in (("uid_map", uid), ("gid_map", gid)):
+    for name, id_map in (("uid_map", uid_map), ("gid_map", gid_map)):
         with open(f"/proc/{child}/{name}", "w") as file:
-            file.write(swapping(host_id))
+            file.write(id_map)
     return os.open(f"/proc/{child}/ns/user", os.O_RDONLY)
 
 
@@ -63,12 +52,12 @@ def detached_mount(folder: int, namespace: int | None) -> int:
 
 
 def main() -> None:
-    path, identity, uid, gid, *targets = sys.argv[1:]
+    path, identity, uid, uid_map, gid_map, *targets = sys.argv[1:]
     folder = os.open(path, os.O_PATH | os.O_DIRECTORY)
     status = os.fstat(folder)
     if (f"{status.st_dev}:{status.st_ino}", status.st_uid) != (identity, int(uid)):
         sys.exit("it has been replaced, or has another owner")
-    namespace = None if int(uid) == int(gid) == CONTAINER_ID else open_user_namespace(int(uid), int(gid))
+    namespace = open_user_namespace(uid_map, gid_map) if uid_map else None
     if not targets:
         detached_mount(folder, namespace)
     for target in targets:

@@ -4,6 +4,7 @@ import { clusterPids } from '../cgroups.ts';
 import { readDescription, readFormerDescription, type NotebookDir } from '../description.ts';
 import type { MergedSettings } from '../lifecycle/merge-settings.ts';
 import { chooseNotebookDir } from './choose.ts';
+import { limitationsOf } from './mount.ts';
 
 export const checkNotebookDir = ({ settings, inherited }: MergedSettings): Promise<NotebookDir | undefined> =>
   chooseNotebookDir(settings, !('notebook-dir' in inherited));
@@ -13,7 +14,9 @@ export async function notebookDirToStart(plan: MergedSettings, warn: (message: s
   const { name } = plan.settings;
   const running = clusterPids(name).length === 0 ? null : readDescription(name);
   if (running !== null) return running.notebookDir;
-  const [description, chosen] = [readFormerDescription(name), await checkNotebookDir(plan)];
+  const description = readFormerDescription(name);
+  const chosen = await checkNotebookDir(plan);
+  if (chosen !== undefined) for (const limitation of limitationsOf(chosen)) warn(limitation);
   const former = description?.notebookDir;
   if (former !== undefined && former.path !== chosen?.path)
     warn(`Jupyter now shows ${chosen === undefined ? 'the share' : `"${chosen.path}"`}. Your files in "${former.path}" stay there`);

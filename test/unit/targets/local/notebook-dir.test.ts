@@ -3,6 +3,8 @@ import { test } from 'node:test';
 import { readSettings } from '../../../../src/domain/settings.ts';
 import { prepareDaemon } from '../../../../src/targets/daemon-mode.ts';
 import { refuseLocation, refuseMissingMount } from '../../../../src/targets/local/notebook-dir/choose.ts';
+import { linkedPaths } from '../../../../src/targets/local/notebook-dir/host-paths.ts';
+import { limitationsOf } from '../../../../src/targets/local/notebook-dir/mount.ts';
 import { planCluster } from '../../../../src/targets/local/settings.ts';
 import { trial } from './trial.ts';
 
@@ -19,6 +21,18 @@ test('system folders, home directories and their settings are refused', () => {
 test('other folders are accepted', () => {
   for (const path of ['/regent-test/people/ann/work', '/regent-test/people/an', '/library', '/run/media/ann/disk', '/var/tmp/x', '/srv/x'])
     assert.doesNotThrow(check(path));
+});
+
+test('a host path is linked in containers unless they use it themselves, which is reported', () => {
+  const folder = { path: '/data/work', uid: 1000, gid: 1000, mountPoint: '/', identity: '1:2', groups: [] };
+  for (const given of ['/home/user/work', '/root/work', '/mnt/regents', '/scratch/ann', '/shared/notebooks']) {
+    assert.deepEqual(linkedPaths({ ...folder, given }), ['/data/work', given]);
+    assert.deepEqual(limitationsOf({ ...folder, given }), []);
+  }
+  for (const given of ['/scratch', '/mnt', '/shared/team', '/mnt/regent/x', '/opt/jupyter/notebooks']) {
+    assert.deepEqual(linkedPaths({ ...folder, given }), ['/data/work']);
+    assert.match(limitationsOf({ ...folder, given }).join(), new RegExp(`containers use "${given}" themselves`));
+  }
 });
 
 test('a folder below a mount point of fstab is refused while that is not mounted', () => {

@@ -7,6 +7,8 @@ import time
 HOME = "/shared/home"
 # With `notebook-dir`, a folder of the host is mounted here, and /shared/notebooks links to it. Otherwise it does not exist.
 NOTEBOOK_DIR = "/mnt/regent/notebook-dir"
+# The folder's paths on the host, and its owner's groups (src/targets/local/notebook-dir/mount.ts). Release 0.5.0 did not write it.
+NOTEBOOK_DIR_DESCRIPTION = f"{NOTEBOOK_DIR}.json"
 OUTAGES = {errno.ENOTCONN, errno.ECONNABORTED, errno.EIO, errno.ESTALE}
 RETRY_S = 0.25
 
