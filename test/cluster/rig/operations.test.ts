@@ -5,6 +5,7 @@ import { applyTests } from './operations/apply.ts';
 import { backupOptions, backupTests } from './operations/backup.ts';
 import { egressTests } from './operations/egress.ts';
 import { failsafeTests } from './operations/failsafe.ts';
+import { fileOperationTests } from './operations/file-operations.ts';
 import { jobTests } from './operations/jobs.ts';
 import { kernelTests } from './operations/kernels.ts';
 import { modelPathTests } from './operations/model-paths.ts';
@@ -16,6 +17,7 @@ import { removeCluster, topic } from './test-cluster.ts';
 
 describe('operations', () => {
   const options = [...backupOptions(), ...monitoringOptions];
+  const folderOptions = notebookDirOptions();
   after(removeCluster);
 
   topic('model paths', options, modelPathTests);
@@ -29,5 +31,6 @@ describe('operations', () => {
   topic('jobs', options, jobTests);
   topic('apply', options, applyTests);
   topic('backup', options, backupTests);
-  topic('notebook folder', notebookDirOptions(), notebookDirTests);
+  topic('file operations', folderOptions, fileOperationTests);
+  topic('notebook folder', folderOptions, notebookDirTests);
 });

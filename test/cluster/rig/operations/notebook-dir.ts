@@ -1,6 +1,7 @@
 /** A cluster whose notebooks are a folder of the host. The last test purges it. */
 import assert from 'node:assert/strict';
 import {
+  chmodSync,
   chownSync,
   existsSync,
   mkdirSync,
@@ -10,6 +11,7 @@ import {
   renameSync,
   rmSync,
   statSync,
+  symlinkSync,
   writeFileSync,
 } from 'node:fs';
 import { join } from 'node:path';
@@ -25,8 +27,9 @@ import { slowTest } from '../../../support/extent.ts';
 import { JupyterClient } from '../../../servers/hosts/site/jupyter-client.ts';
 import { writeNotebook } from '../../../support/job-notebooks.ts';
 import { healthy, listen, name, regent, tryRegent } from '../test-cluster.ts';
+import { createOwner, owner } from './file-operations/owner.ts';
 
-const [uid, gid] = [41234, 41235];
+const { uid, gid } = owner;
 // /tmp may be a tmpfs, which has idmapped mounts only from Linux 6.3 on.
 const parent = mkdtempSync('/var/tmp/regent-test-');
 process.on('exit', () => rmSync(parent, { recursive: true, force: true }));
@@ -38,10 +41,13 @@ function createFolder(path: string): string {
   return path;
 }
 
+/** Creates the folder and its owner. The options name the folder through a symbolic link. */
 export function notebookDirOptions(): readonly string[] {
-  createFolder(folder);
+  createOwner();
+  chmodSync(parent, 0o711);
+  symlinkSync(createFolder(folder), join(parent, 'link'));
   writeFileSync(join(parent, 'outside.txt'), 'secret');
-  return ['--notebook-dir', folder];
+  return ['--notebook-dir', join(parent, 'link')];
 }
 
 const ownerOf = (path: string): readonly number[] => [statSync(path).uid, statSync(path).gid];
