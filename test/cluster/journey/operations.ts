@@ -8,6 +8,7 @@ import { readStatusOf } from '../../../src/targets/local/access/api.ts';
 import { until } from '../../support/deadline.ts';
 import { writeNotebook } from '../../support/job-notebooks.ts';
 import { asUser, docker, eventually, idOf, members, succeeds } from '../rig/lifecycle/etcd-client.ts';
+import { fileOperationTests } from '../rig/operations/file-operations.ts';
 import { jobTests } from '../rig/operations/jobs.ts';
 import { healthy, name, regent } from '../rig/test-cluster.ts';
 import { assertDataKept, assertNoRequestFails, folderOwner, notebookFolder, openJupyter } from './cluster.ts';
@@ -65,4 +66,6 @@ export function notebookDirTests(): void {
     assert.deepEqual([readFileSync(output, 'utf8'), statSync(output).uid], ['from the host', folderOwner]);
     assert.match(await regent('verify'), /C9/);
   });
+
+  fileOperationTests();
 }
