@@ -210,8 +210,9 @@ print(
     [...(unstarted.size > 0 ? [`Not started: ${[...unstarted].map(({ name }) => name).join(', ')}`] : []), ...describeOmissions(selection)],
   ),
 );
-if (hasPassed) resumable?.reset();
-else if (resumable !== undefined) print('\nRepeat the command to run what has not passed yet.\n');
+// After a partial run, the results stay for the rest.
+if (hasPassed && options.skip.length === 0 && options.remaining !== true) resumable?.reset();
+if (!hasPassed && resumable !== undefined) print('\nRepeat the command to run what has not passed yet.\n');
 
 await removeClusters(clusters, log);
 await removeLargeFolder(scratch);

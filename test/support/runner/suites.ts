@@ -34,6 +34,8 @@ export interface Suite extends Pick<ScheduledStep, 'mode'> {
 const everyFile = /./;
 /** What the journeys cannot show: that the simulator and the stand-ins match the real programs, and the gateway's and store's edge cases. */
 const contractsInCi = /^test\/contract\/((ports|store|gateway|backup)\/|(api|mesos|mesos-client|cni|calico-datastore)\.test)/;
+/** The notebook features that guard the user's files. */
+const featuresInCi = /^test\/jupyter\/features\/(versions|versions-store|share-lookups|outputs)\.test/;
 /** These tests spend half of their time waiting for timers and other programs. */
 const quick = { concurrency: 2 * availableParallelism(), timeoutMs: 120_000, mode: 'alone' } as const;
 /** Not in the background, where their downloads would time out and their disk writes would stall a cluster. */
@@ -56,7 +58,7 @@ export const suites: ReadonlyMap<string, Suite> = new Map<string, Suite>([
     {
       ...quick,
       folders: ['contract', 'jupyter/features'],
-      ci: contractsInCi,
+      ci: new RegExp(`${contractsInCi.source}|${featuresInCi.source}`),
       concurrency: availableParallelism() + 1,
       timeoutMs: 600_000,
     },

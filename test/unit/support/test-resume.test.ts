@@ -16,12 +16,16 @@ test('after an interruption, only finished files and steps count as passed, and 
   const bodies = {
     'a-passes': '',
     'b-fails': 'throw new Error("expected")',
+    'b-fails-in-hook': '}); after(() => { throw new Error("expected")',
     'c-hangs': `writeFileSync(${JSON.stringify(marker)}, ''); return new Promise(() => setInterval(() => {}, 1000))`,
     'd-waits': '',
   };
   const files = Object.entries(bodies).map(([name, body]) => {
     const file = join(folder.path, `${name}.mjs`);
-    writeFileSync(file, `import { writeFileSync } from 'node:fs'; import { test } from 'node:test'; test('case', () => { ${body} });`);
+    writeFileSync(
+      file,
+      `import { writeFileSync } from 'node:fs'; import { after, test } from 'node:test'; test('case', () => { ${body} });`,
+    );
     return file;
   });
   const first = new ResumableRun(folder.path, 'inputs');
@@ -30,8 +34,8 @@ test('after an interruption, only finished files and steps count as passed, and 
   const args = ['--test', '--test-concurrency=1', ...reporterOptions(report), ...files];
   const interruption = new AbortController();
   const running = runStep({ name: 'rig', args, report, log: join(first.reports, 'rig.log') }, false, interruption.signal);
-  const isHanging = (): boolean => existsSync(marker) && readReport(report).some(({ kind }) => kind === 'failure');
-  await until('the third file runs', isHanging, 60_000, 50).finally(() => interruption.abort());
+  const isHanging = (): boolean => existsSync(marker) && readReport(report).filter(({ kind }) => kind === 'file').length === 3;
+  await until('the hanging file runs', isHanging, 60_000, 50).finally(() => interruption.abort());
   first.record(await running);
 
   const second = new ResumableRun(folder.path, 'inputs');
