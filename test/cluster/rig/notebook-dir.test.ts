@@ -13,7 +13,7 @@ import { removeFolder, unmountUnder } from '../../../src/targets/local/mounts.ts
 import { chooseNotebookDir } from '../../../src/targets/local/notebook-dir/choose.ts';
 import { containerGroups } from '../../../src/targets/local/notebook-dir/id-map.ts';
 import { linkNotebooks, unlinkNotebooks } from '../../../src/targets/local/notebook-dir/link.ts';
-import { mountNotebookDir, notebookDirWarnings } from '../../../src/targets/local/notebook-dir/mount.ts';
+import { createNotebookMountPoint, mountNotebookDir, notebookDirWarnings } from '../../../src/targets/local/notebook-dir/mount.ts';
 import { refuseNamedFiles, refuseRepository } from '../../../src/targets/local/notebook-dir/named-files.ts';
 import { clusterName } from '../../support/cluster-name.ts';
 
@@ -176,12 +176,15 @@ for (const [owner, group] of [
     assert.equal(sh('stat -c %u:%g a/new a/team/new'), `${owner}:${group}\n${owner}:41300\n`);
   });
 
-test('a cluster that release 0.5.0 has started keeps its ids when its mount is repaired', async () => {
+test('a cluster that release 0.5.0 has started keeps its ids when its mount is repaired, and asks for a restart', async () => {
   const cluster = await describeCluster(userFolder('a'));
   const { groups: _, ...notebookDir } = cluster.notebookDir ?? assert.fail();
   sh('install -g 41300 /dev/null a/file');
   await mountNotebookDir({ ...cluster, notebookDir });
   assert.equal(asContainerUser('stat -c %u:%g . file'), '1000:1000\n0:41300\n');
+  assert.match(notebookDirWarnings(cluster).join(), /git worktree prune.*regent down/);
+  for (const agent of cluster.agents) createNotebookMountPoint(cluster, agent);
+  assert.doesNotMatch(notebookDirWarnings(cluster).join(), /git worktree prune/);
 });
 
 test("mounts inside the folder stay invisible and mounted, and removing the cluster's folders deletes nothing", async () => {

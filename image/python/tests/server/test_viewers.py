@@ -37,6 +37,19 @@ async def test_a_viewer_reads_a_visible_file(status_of, route):
     assert await status_of(route, "open.txt") == 200
 
 
+@pytest.mark.parametrize("route", ROUTES)
+async def test_no_spelling_of_a_path_reaches_a_hidden_file(status_of, route):
+    for path in (".hidden.txt", "sub/../link.txt", "../open.txt", "link.txt\0"):
+        assert await status_of(route, path) == 403, path
+
+
+async def test_a_viewer_follows_only_the_outputs_of_the_visible_file(status_of, monkeypatch):
+    bodies = []
+    monkeypatch.setattr(handlers.OutputsHandler, "post", lambda handler, _: bodies.append(handler.get_json_body()))
+    assert await status_of("api/regent/outputs/follow", "open.txt") == 200
+    assert bodies == [{"path": "open.txt", "cursors": {}, "elsewhere": False}]
+
+
 @pytest.mark.parametrize("route", [*ROUTES, "api/regent/outputs/follow"])
 async def test_a_link_to_a_hidden_file_is_refused_without_blocking_the_event_loop(status_of, route, monkeypatch):
     threads = []

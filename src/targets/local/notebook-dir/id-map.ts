@@ -37,9 +37,9 @@ function formatMap(map: (id: number) => number, boundaries: readonly number[]): 
   return starts.map((start, k) => (start < idCount ? `${start} ${map(start)} ${(starts[k + 1] ?? idCount) - start}\n` : '')).join('');
 }
 
-/** Returns the uid map and the gid map. Both are empty if the folder needs no idmapped mount. */
+/** Returns the uid map and the gid map. Both are empty for a folder of 1000:1000 whose groups are not mapped. */
 export function idMaps({ uid, gid, groups }: NotebookDir): readonly [string, string] {
-  if (uid === containerId && gid === containerId && (groups ?? []).length === 0) return ['', ''];
+  if (uid === containerId && gid === containerId && groups === undefined) return ['', ''];
   const mapGid = (id: number): number => (groups === undefined ? swapWithContainerId(id, gid) : shift(swapWithContainerId(id, gid)));
   return [
     formatMap((id) => swapWithContainerId(id, uid), [uid]),

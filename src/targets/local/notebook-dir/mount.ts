@@ -2,7 +2,7 @@
  * Mounts the user's folder beside each agent's share, inside the folder that containers already bind. Below the share, the kernel would
  * detach it whenever a lookup there fails, and every access would wait for GlusterFS.
  */
-import { chmodSync, mkdirSync, rmSync, statSync, writeFileSync, type BigIntStats } from 'node:fs';
+import { chmodSync, existsSync, mkdirSync, rmSync, statSync, writeFileSync, type BigIntStats } from 'node:fs';
 import { join } from 'node:path';
 import { MachineError } from '../../../domain/errors.ts';
 import { hint } from '../../../domain/hint.ts';
@@ -19,6 +19,7 @@ import { containerGroups, idMaps } from './id-map.ts';
 export const identityOf = ({ dev, ino }: BigIntStats): string => `${dev}:${ino}`;
 
 export const notebookMountOf = ({ storageDir }: LocalAgent): string => join(storageDir, notebookDirName);
+const descriptionOf = (agent: LocalAgent): string => `${notebookMountOf(agent)}.json`;
 
 /**
  * Creates the mount point, and beside it the description that each container reads when it starts (regent_jupyter/notebook_dir/setup.py).
@@ -26,7 +27,7 @@ export const notebookMountOf = ({ storageDir }: LocalAgent): string => join(stor
  */
 export function createNotebookMountPoint({ notebookDir }: LocalCluster, agent: LocalAgent): void {
   if (isMountPoint(agent.storageDir)) return;
-  const description = `${notebookMountOf(agent)}.json`;
+  const description = descriptionOf(agent);
   rmSync(description, { force: true });
   if (notebookDir === undefined) return;
   // Without permissions, the mount point never passes for an empty folder.
@@ -71,8 +72,17 @@ export async function mountNotebookDir({ name, notebookDir, agents }: LocalClust
 
 const restartAdvice = (name: string): string => `Run ${hint('down', name)}, then ${hint('up', name)}`;
 
+/** Warns if release 0.5.0 created the mounts, which a rolling upgrade keeps. */
+export function outdatedFolderWarnings({ name, notebookDir, agents }: LocalCluster): readonly string[] {
+  if (notebookDir === undefined || agents.every((agent) => !isMountPoint(notebookMountOf(agent)) || existsSync(descriptionOf(agent))))
+    return [];
+  const missing = "containers lack the folder's host path and its owner's groups";
+  return [`notebook-dir: ${missing}, and \`git worktree prune\` there breaks the host's worktrees. ${restartAdvice(name)}`];
+}
+
 /** For `up`, `status` and `verify`. */
-export function notebookDirWarnings({ name, notebookDir }: LocalCluster): readonly string[] {
+export function notebookDirWarnings(cluster: LocalCluster): readonly string[] {
+  const { name, notebookDir } = cluster;
   if (notebookDir === undefined) return [];
   const { path, identity, uid } = notebookDir;
   const status = attempt(() => statSync(path, { bigint: true }));
@@ -83,6 +93,7 @@ export function notebookDirWarnings({ name, notebookDir }: LocalCluster): readon
   const freeMib = freeMibAt(path);
   return [
     ...(Number(status.uid) === uid ? [] : [`notebook-dir: "${path}" has another owner now. ${restartAdvice(name)} with --notebook-dir`]),
+    ...outdatedFolderWarnings(cluster),
     ...nestedMountWarnings(path),
     ...(freeMib < minFreeMib ? [`notebook-dir: only ${freeMib} MiB are free on the disk of "${path}"`] : []),
   ];

@@ -11,6 +11,7 @@ import { addControlPlaneServices } from '../control-plane.ts';
 import { servicesFolder, writeDescription, type LocalCluster } from '../description.ts';
 import { removeOtherArchives } from '../image-archives.ts';
 import { pruneImages } from '../images.ts';
+import { outdatedFolderWarnings } from '../notebook-dir/mount.ts';
 import { withLock } from '../../../util/lock.ts';
 import type { LocalSettings } from '../settings.ts';
 import { readUpgradeRecord, writeUpgradeRecord, type UpgradeRecord } from './record.ts';
@@ -46,7 +47,7 @@ export async function planRolling(cluster: LocalCluster, running: string, wait: 
   const packages = packagesOf(settings, imageInputs['requirements']);
   const image = keepsImage ? cluster.image : nodeImage(cacheDirectory(), packages).tag;
   const notes = settings.image === undefined ? [] : [`Your own image is kept. To replace it, run ${hint('apply --image FILE', name)}.`];
-  const summary = { name, from: record.from, to, notes };
+  const summary = { name, from: record.from, to, notes: [...notes, ...outdatedFolderWarnings(cluster)] };
   const status = await readStatus(socketPath(name));
   if (unfinished === null && isActive(status?.rollout))
     throw new RegentError('REGENT_NOT_NOW', 'a rollout is in progress', { next: `Wait for it with ${hint('apply', name)}, then upgrade.` });

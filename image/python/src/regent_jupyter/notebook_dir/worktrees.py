@@ -40,12 +40,22 @@ def _worktrees(repository: Path) -> Iterator[tuple[Path, Path]]:
         yield record, record.parent / os.fsdecode(record.read_bytes().removesuffix(b"\n"))
 
 
-def _refuse_to_prune_invisible(repository: Path) -> None:
+def _may_exist_only_on_host(git_file: Path) -> bool:
+    """Checks whether a missing file is outside the notebook folder, or below an empty folder, which is how a mount of the host appears."""
+    if os.path.exists(git_file):
+        return False
+    nearest = next(parent for parent in git_file.resolve().parents if os.path.isdir(parent))
+    return not (nearest.is_relative_to(NOTEBOOK_DIR) and os.listdir(nearest))
+
+
+def _protect_invisible(repository: Path, names: set[str] | None = None) -> None:
+    """Exits if git would forget a worktree that may exist on the host. `names` selects worktrees by folder name; default: the unlocked."""
     for record, git_file in _worktrees(repository):
-        if not (os.path.exists(git_file) or record.with_name("locked").exists() or git_file.resolve().is_relative_to(NOTEBOOK_DIR)):
+        is_affected = not record.with_name("locked").exists() if names is None else git_file.parent.name in names
+        if is_affected and _may_exist_only_on_host(git_file):
             sys.exit(
-                f'regent: nothing was pruned, because the worktree "{git_file.parent}" may exist on the host, where this container cannot '
-                "see it. Run `git worktree prune` on the host, or remove a single worktree with `git worktree remove`."
+                f'regent: nothing was changed, because the worktree "{git_file.parent}" may exist where this container cannot see it. '
+                "Run this command on the host."
             )
 
 
@@ -74,7 +84,9 @@ def main(arguments: list[str]) -> None:
     try:
         match command:
             case ["worktree", "prune", *_] if repository := _repository_in_folder(options):
-                _refuse_to_prune_invisible(repository)
+                _protect_invisible(repository)
+            case ["worktree", "remove", *targets] if repository := _repository_in_folder(options):
+                _protect_invisible(repository, {Path(target).name for target in targets})
             case ["worktree", "add" | "move" | "repair", *_] if repository := _repository_in_folder(options):
                 status = subprocess.call([GIT, *arguments], close_fds=False)
                 _record_host_paths(repository)

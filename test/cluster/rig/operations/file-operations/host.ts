@@ -40,7 +40,7 @@ export function hostPathTests(): void {
     const outside = join(dirname(work.root.path), work.path);
     await work.asRoot(`install -d -o ${owner.uid} "$1"`, outside);
     await work.asOwner(`git init -q; git ${commit} first; git worktree add -q "$1"; touch -d 2020-01-01 .git/worktrees/*/*`, outside);
-    await assert.rejects(work.inLeader('git gc -q; git worktree prune'), /nothing was pruned.*on the host/);
+    await assert.rejects(work.inLeader('git gc -q; git worktree prune'), /nothing was changed.*on the host/);
     assert.equal(await work.asOwner('git -C "$1" log --format=%s', outside), 'first');
   });
 }

@@ -38,7 +38,8 @@ def out_of_memory_message() -> str:
     selector = "" if cluster == "regent" else f" --name {cluster}"
     return (
         f"The kernel was killed because memory ran out. Its container is limited to {limit >> 20} MiB, shared by all its kernels. "
-        f"Use less memory, or raise the limit with `./regent apply --mem {math.ceil(2 * limit / 2**30)}G{selector}`."
+        f"Use less memory, or raise the limit with `./regent apply --mem {math.ceil(2 * limit / 2**30)}G{selector}` "
+        "(on servers, raise `mem` in the cluster file and deploy)."
     )
 
 
