@@ -30,7 +30,9 @@ export const limits = {
   'notebook-dir.unpack': { unit: '× plain', goal: 1.5, guard: 1.5 },
   'notebook-dir.pieces': { unit: '× plain', goal: 1.5, guard: 1.5 },
   'notebook-dir.sqlite': { unit: '× plain', goal: 1.5, guard: 1.5 },
-  'small-writes.local': { unit: '× plain', goal: 10 },
+  // The default cache takes about 100 × plain. `1s` must take at most a third of that.
+  'small-writes.default': { unit: '× plain', goal: 10, guard: 150 },
+  'small-writes.1s': { unit: '× plain', goal: 10, guard: 34 },
   'jobs.run': { unit: '× papermill', goal: 1.2, guard: 1.2 },
   'repair.follower': { unit: '× the script', goal: 1, guard: 1.3 },
   'up.first': { unit: '× the script', goal: 1.2, guard: 1.3 },

@@ -2,19 +2,20 @@
 import { compare } from './compare.ts';
 import { withPlainAndCluster } from './everyday/plain.ts';
 import { smallWrites } from './everyday/workloads.ts';
+import type { LimitName } from './goals.ts';
 import { selectParts } from './parts.ts';
 import type { Row } from './run.ts';
 
-const parts = new Map([
-  ['default', { what: 'The default cache', options: [] }],
-  ['1s', { what: '`share-cache: 1s`', options: ['--share-cache', '1s'] }],
+const parts = new Map<string, { what: string; options: readonly string[]; limits: LimitName }>([
+  ['default', { what: 'The default cache', options: [], limits: 'small-writes.default' }],
+  ['1s', { what: '`share-cache: 1s`', options: ['--share-cache', '1s'], limits: 'small-writes.1s' }],
 ]);
 
 export default async function measure(): Promise<readonly Row[]> {
   const rows: Row[] = [];
-  for (const { what, options } of selectParts(parts)) {
+  for (const { what, options, limits } of selectParts(parts)) {
     const workload = { ...smallWrites, subjects: { pieces: { what } } };
-    rows.push(...(await withPlainAndCluster(options, (servers) => compare(workload, servers, () => 'small-writes.local'))));
+    rows.push(...(await withPlainAndCluster(options, (servers) => compare(workload, servers, () => limits))));
   }
   return rows;
 }
