@@ -8,7 +8,7 @@ interface Limits {
   /** A unit that starts with × makes the figure a ratio to the baseline that it names. */
   readonly unit: string;
   readonly goal?: number;
-  readonly guard?: number;
+  readonly guard: number;
 }
 
 export const limits = {
@@ -68,8 +68,7 @@ function position(value: number | Ratio, limit: number): 'within' | 'across' | '
 
 /** Tests a figure against its guard. A ratio fails only if its whole confidence interval lies beyond the guard. */
 export function passesGuard([name, value]: Figure): boolean {
-  const { guard = Infinity }: Limits = limits[name];
-  return position(value, guard) !== 'beyond';
+  return position(value, limits[name].guard) !== 'beyond';
 }
 
 const verdicts = {
