@@ -59,7 +59,11 @@ export const areas = {
   backups: { commands: ['backup', 'restore'], paths: /backup|restore/, cases: ['local/backup', 'local/restore'] },
   'earlier versions': { commands: ['versions'], paths: /versions/, cases: ['local/restore'] },
   'local clusters': { commands: ['down'], paths: /targets\/local\/([^/]+$|lifecycle)|rig\/lifecycle\.test/, cases: ['local/purge'] },
-  'notebook folder': { commands: [], paths: /notebook[-_]dir|file-operations|host-paths/, cases: ['local/notebook-dir'] },
+  'notebook folder': {
+    commands: [],
+    paths: /notebook[-_]dir|file-operations|host-paths|regent_jupyter\/contents/,
+    cases: ['local/notebook-dir'],
+  },
   logins: { commands: ['users'], paths: /logins|oidc|users|accounts/, cases: ['local/logins'] },
   security: {
     commands: ['rotate', 'credentials'],
