@@ -27,7 +27,7 @@ export async function inTemporaryFolder(cache: string, work: (folder: string) =>
 interface StepOptions {
   /** The step's TMPDIR, from `inTemporaryFolder`. The step may execute programs and open devices in it. */
   readonly folder?: string;
-  /** Whether the step downloads Debian packages, and so needs apt's proxy. */
+  /** Whether the step downloads Debian packages, and so needs apt's proxy and Debian's keys. */
   readonly usesApt?: boolean;
   /** Receives the rest of each line of standard output that starts with "progress: ". */
   readonly log?: (line: string) => void;
@@ -68,7 +68,8 @@ export async function run(program: string, args: string[], { folder, usesApt = f
     ...(usesApt && (await aptProxyVariables())),
     ...(folder !== undefined && { TMPDIR: folder }),
   };
-  const [command, ...rest] = folder === undefined ? [program, ...args] : [join(imageSources, 'in-build-folder.sh'), program, ...args];
+  const wrappers = [...(folder === undefined ? [] : ['in-build-folder.sh']), ...(usesApt ? ['with-debian-keys.sh'] : [])];
+  const [command = program, ...rest] = [...wrappers.map((script) => join(imageSources, script)), program, ...args];
   return new Promise((resolve, reject) => {
     const child = spawn(command, rest, { stdio: ['ignore', 'pipe', 'pipe'], env });
     let output = '';
