@@ -26,7 +26,9 @@ export interface Host {
   readonly seat: number | null;
   /** Whether it has been a control host since the first deploy. Others join quorums that already exist. */
   readonly isInitial: boolean;
+  /** The Debian release. Ubuntu 24.04 counts as 13, whose GlusterFS version and library names it shares. */
   readonly debian: number;
+  readonly isUbuntu?: true;
   readonly hasKernelWireguard: boolean;
 }
 

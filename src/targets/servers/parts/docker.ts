@@ -21,7 +21,10 @@ export const docker: Part = {
   name: 'docker',
   runsOn: ({ deployment }) => deployment.mesos.kind === 'embedded',
   needs: ({ host }) => ({
-    packages: [{ name: 'docker.io', provides: 'dockerd' }, ...(host.debian >= 13 ? [{ name: 'docker-cli', provides: 'docker' }] : [])],
+    packages: [
+      { name: 'docker.io', provides: 'dockerd' },
+      ...(host.debian >= 13 && host.isUbuntu !== true ? [{ name: 'docker-cli', provides: 'docker' }] : []),
+    ],
   }),
 
   resources(context) {

@@ -23,7 +23,7 @@ export function serverProblems(fleet: Fleet): readonly Problem[] {
 }
 
 function systemProblem({ server: { label }, facts }: Listed): Problem | undefined {
-  if (facts.os !== 'debian' || !['12', '13'].includes(facts.release))
+  if (!['debian 12', 'debian 13', 'ubuntu 24.04'].includes(`${facts.os} ${facts.release}`))
     return { message: `${label}: runs ${facts.os || 'an unknown system'} ${facts.release}`.trim(), fix: 'Use Debian 12 or 13.' };
   if (facts.architecture !== 'x86_64')
     return { message: `${label}: its architecture is ${facts.architecture}`, fix: 'Use an x86-64 server.' };
@@ -75,11 +75,12 @@ export function clockProblems(listed: readonly Listed[]): readonly Problem[] {
 export function releaseProblems({ record }: Fleet, deployment: Deployment): readonly Problem[] {
   const established = controlHosts(record?.settled?.deployment ?? { hosts: [] });
   const hosts = usesGluster(deployment) ? controlHosts(deployment) : [];
-  return hosts.flatMap(({ index, ssh, debian }) => {
+  return hosts.flatMap(({ index, ssh, debian, isUbuntu }) => {
     const older = hosts.find((other) => other.debian < debian);
     if (older === undefined || established.some((host) => host.index === index)) return [];
+    const system = isUbuntu === true ? 'Ubuntu' : `Debian ${debian}`;
     return {
-      message: `${ssh}: the GlusterFS of Debian ${debian} cannot join ${older.ssh}, which runs Debian ${older.debian}`,
+      message: `${ssh}: the GlusterFS of ${system} cannot join ${older.ssh}, which runs Debian ${older.debian}`,
       fix: 'Use the same Debian release on all control hosts.',
     };
   });

@@ -11,6 +11,7 @@ export async function describePlan(plan: Plan): Promise<readonly string[]> {
     ...settingChanges(plan),
     ...byHosts([...supplies(plan), ...(await previews(plan))]),
     ...routingChanges(plan),
+    ...untestedSystems(plan),
   ];
 }
 
@@ -65,6 +66,13 @@ function routingChanges({ supplies: hosts, target }: Plan): readonly string[] {
     const advice = 'To keep it a router, first see Forwarding in docs/servers.md';
     return `warning: ${server.label} stops routing between ${links.join(' and ')}, which cuts a VPN without NAT. ${advice}`;
   });
+}
+
+/** Warns only of hosts that get a new copy of Regent, so that an unchanged cluster has an empty plan. */
+function untestedSystems({ supplies: hosts }: Plan): readonly string[] {
+  return hosts
+    .filter(({ facts, program }) => facts.os === 'ubuntu' && program.length > 0)
+    .map(({ server, facts }) => `warning: ${server.label} runs Ubuntu ${facts.release}, on which Regent is untested`);
 }
 
 function supplies(plan: Plan): readonly HostLine[] {

@@ -76,7 +76,7 @@ export function identify(fleet: Fleet, networks: Pick<Deployment, 'meshNetwork' 
       ssh: entry.ssh,
       ...site,
       otherAddresses,
-      debian: Number(facts.release),
+      ...(facts.os === 'ubuntu' ? { debian: 13, isUbuntu: true as const } : { debian: Number(facts.release) }),
       hasKernelWireguard: facts.hasKernelWireguard,
     };
     return { ...listed, host: { ...(known ?? newIdentity(facts)), ...observed }, isNew: known === undefined };

@@ -11,6 +11,8 @@ const buildTools: readonly Package[] = [
   { name: 'mmdebstrap', provides: 'mmdebstrap' },
   { name: 'ca-certificates', provides: 'update-ca-certificates' },
   { name: 'debian-archive-keyring', provides: '/usr/share/keyrings/debian-archive-keyring.gpg' },
+  // On Ubuntu, mmdebstrap uses Debian's keyring only if it finds gpg.
+  { name: 'gpg', provides: 'gpg' },
   { name: 'python3-venv', provides: '/var/lib/dpkg/info/python3-venv.list' },
 ];
 

@@ -17,7 +17,8 @@ const at = (address: string): Partial<Facts> => ({
 });
 
 const cases: Readonly<Record<string, readonly [Partial<Facts>, RegExp]>> = {
-  'another system': [{ os: 'ubuntu', release: '24.04' }, /runs ubuntu 24\.04\s+Use Debian 12 or 13/],
+  'another system': [{ os: 'ubuntu', release: '22.04' }, /runs ubuntu 22\.04\s+Use Debian 12 or 13/],
+  'Ubuntu beside Debian 12': [{ os: 'ubuntu', release: '24.04' }, /the GlusterFS of Ubuntu cannot join/],
   'a newer Debian than the other control hosts': [{ release: '13' }, /the GlusterFS of Debian 13 cannot join .*\s+Use the same Debian/],
   'an old Debian': [{ release: '11' }, /runs debian 11/],
   'another architecture': [{ architecture: 'aarch64' }, /aarch64\s+Use an x86-64/],
@@ -40,6 +41,20 @@ for (const [name, [overrides, expected]] of Object.entries(cases))
     assert.match(text, /^regent: 192\.0\.2\.3: /);
     assert.match(text, expected);
   });
+
+test('Ubuntu 24.04 is admitted with a warning, also beside Debian 13', async () => {
+  using site = new SimulatedSite();
+  for (const number of [1, 2]) site.server(number).overrides = { release: '13' };
+  site.server(3).overrides = { os: 'ubuntu', release: '24.04' };
+  const warnings: string[] = [];
+  const approve = (steps: readonly string[]): boolean => {
+    warnings.push(...steps.filter((step) => step.startsWith('warning: ')));
+    return true;
+  };
+  await site.deploy([1, 2, 3], { approve });
+  await site.deploy([1, 2, 3], { approve });
+  assert.deepEqual(warnings, ['warning: 192.0.2.3 runs Ubuntu 24.04, on which Regent is untested']);
+});
 
 test('one run reports the problems of all hosts', async () => {
   using site = new SimulatedSite();
