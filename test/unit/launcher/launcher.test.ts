@@ -229,6 +229,32 @@ for (const [release, aptCache, expected] of [
     assert.deepEqual(install?.match(/docker\S+/g) ?? [], isRoot ? [expected] : []);
   });
 
+test(
+  "beside Docker's own packages the rest comes from their source, and without that the conflict is named",
+  { skip: !isRoot },
+  async () => {
+    for (const [aptCache, expected] of [
+      ['echo "Package: $2"', / -- containerd\.io docker-ce$/],
+      ['exit 100', / -- containerd docker\.io$/],
+    ] as const) {
+      using checkout = new FakeCheckout();
+      checkout.provideClusterTools();
+      for (const program of ['docker', 'containerd']) checkout.remove(program);
+      checkout.program('unshare', 'exec "${@:3}"');
+      checkout.program('dpkg-query', 'echo install ok installed; exit 1');
+      checkout.program('apt-cache', aptCache);
+      checkout.program(
+        'apt-get',
+        '[[ $* != *docker.io* ]] || { echo "E: Packages need to be removed but remove is disabled."; exit 100; }',
+      );
+      const { stderr } = await checkout.run(['up']);
+      assert.match(checkout.calls().find((call) => /^apt-get .* install /.test(call)) ?? '', expected);
+      assert.equal(/an installed package conflicts/.test(stderr), aptCache === 'exit 100', stderr);
+      assert.doesNotMatch(stderr, /network/);
+    }
+  },
+);
+
 test('the contract test tools are installed for root unless REGENT_TEST_SKIP_MISSING=1', { skip: !isRoot }, async () => {
   for (const skips of ['', '1']) {
     using checkout = new FakeCheckout();
@@ -319,7 +345,7 @@ test('the launcher builds the default node image and leaves custom images to up'
   ] as const) {
     using checkout = new FakeCheckout();
     checkout.provideClusterTools();
-    for (const program of ['systemd-nspawn', 'mkfs.ext4', 'bindfs', 'dnsmasq']) checkout.program(program, '');
+    for (const program of ['systemd-nspawn', 'mkfs.ext4', 'bindfs', 'dnsmasq', 'slirp4netns']) checkout.program(program, '');
     const { code, stdout, stderr } = await checkout.run([...args], { environment });
     assert.equal(code, 0, stderr);
     assert.match(stdout, /^node: /m);
