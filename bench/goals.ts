@@ -15,6 +15,7 @@ export const limits = {
   // Against the last release.
   'release.noSlower': { unit: '× the baseline', guard: 1.15 },
   'release.serverFailover': { unit: '× the baseline', goal: 0.6, guard: 1.15 },
+  'release.coldStart': { unit: '× the baseline', goal: 0.65, guard: 1.15 },
   'release.memory': { unit: '× the baseline', guard: 1.1 },
 
   // Against a peer.

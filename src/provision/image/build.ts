@@ -5,6 +5,7 @@
  *     node src/provision/image/build.ts            builds what is missing; prints {tag, path} as JSON
  *     node src/provision/image/build.ts --print    prints {tag, path} without building
  *     node src/provision/image/build.ts --renew    downloads Debian's packages again, to get their updates
+ *     node src/provision/image/build.ts --lower-layers    builds only etcd and the base
  */
 import { createHash } from 'node:crypto';
 import { createReadStream, existsSync } from 'node:fs';
@@ -31,7 +32,7 @@ import {
 } from './image.ts';
 import { installWheel } from './own-wheel.ts';
 import { resolvePackages } from './packages.ts';
-import { runDownload, inTemporaryFolder, packLayer, run, timed } from './steps.ts';
+import { runDownload, inTemporaryFolder, logToStderr, packLayer, run, timed } from './steps.ts';
 import { refuseUnsupported } from './unsupported.ts';
 import { fetchWheels } from './wheels.ts';
 
@@ -54,11 +55,7 @@ export async function buildImage(
     await timed(log, 'versions of your packages', () => resolvePackages(cache, packages, addedLock));
   await refuseUnsupported(cache, packages, addedLock);
   const image = nodeImage(cache, packages, renewed);
-  await mkdir(dirname(image.path), { recursive: true });
-  await settleAll([
-    provideEtcd(cache, image.etcdPath, log, renewed !== undefined),
-    ...(image.exists || existsSync(image.basePath) ? [] : [buildBase(cache, packages.kind, image.basePath, log)]),
-  ]);
+  await buildLowerLayers(cache, log, packages, renewed);
   if (!image.exists) {
     const { addedPath, basePath, debianPath } = image;
     if (debianPath !== null && !existsSync(debianPath))
@@ -67,6 +64,16 @@ export async function buildImage(
     await timed(log, `node image ${image.tag}`, () => packArchive(cache, image, renewed));
   }
   return image;
+}
+
+/** Builds etcd and the base, if they are missing. This needs no npm module, so the launcher runs it beside its other steps. */
+async function buildLowerLayers(cache: string, log: (line: string) => void, packages: NotebookPackages, renewed?: string): Promise<void> {
+  const image = nodeImage(cache, packages, renewed);
+  await mkdir(dirname(image.path), { recursive: true });
+  await settleAll([
+    provideEtcd(cache, image.etcdPath, log, renewed !== undefined),
+    ...(image.exists || existsSync(image.basePath) ? [] : [buildBase(cache, packages.kind, image.basePath, log)]),
+  ]);
 }
 
 /** Builds the layer with the user's Python packages. */
@@ -92,7 +99,7 @@ async function buildBase(cache: string, kind: NotebookPackages['kind'], target: 
       download,
       download.catch(() => 'missing').then((path) => symlink(path, wheels)),
       timed(log, 'base of the node image from Debian 13', () =>
-        runDownload("Debian's packages (trixie)", join(imageSources, 'base.sh'), [wheels, tar], { folder, usesApt: true }),
+        runDownload("Debian's packages (trixie)", join(imageSources, 'base.sh'), [wheels, tar], { folder, usesApt: true, log }),
       ),
     ]);
     await rename(tar, target);
@@ -164,14 +171,10 @@ async function sha256(file: string): Promise<string> {
 export async function main(): Promise<void> {
   try {
     const cache = cacheDirectory();
+    if (process.argv.includes('--lower-layers')) return await buildLowerLayers(cache, logToStderr, defaultPackages);
     const { tag, path } = process.argv.includes('--print')
       ? nodeImage(cache)
-      : await buildImage(
-          cache,
-          (line) => process.stderr.write(`regent: ${line}\n`),
-          defaultPackages,
-          process.argv.includes('--renew') ? new Date().toISOString() : undefined,
-        );
+      : await buildImage(cache, logToStderr, defaultPackages, process.argv.includes('--renew') ? new Date().toISOString() : undefined);
     process.stdout.write(`${JSON.stringify({ tag, path })}\n`);
   } catch (error) {
     if (!(error instanceof MachineError)) throw error;

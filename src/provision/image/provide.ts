@@ -21,11 +21,10 @@ export async function provideImage(image: string | undefined, packages: Notebook
     throw new UsageError('a versioned copy of Regent cannot build images', { next: 'Use a checkout or the installed package.' });
   return phase('node image', () =>
     withLock('the node image', buildLockWaitMs, async () => {
-      const { provideEtcd } = await import('./etcd-layer.ts');
-      // This step may have to compile etcd, which takes minutes, so it reports its progress.
-      await provideEtcd(cacheDirectory(), built.etcdPath, (line) => process.stderr.write(`regent: ${line}\n`), false);
       const { buildImage } = await import('./build.ts');
-      return buildImage(cacheDirectory(), () => undefined, packages);
+      const { logToStderr } = await import('./steps.ts');
+      const takesMinutes = !existsSync(built.basePath) || !existsSync(built.etcdPath);
+      return buildImage(cacheDirectory(), takesMinutes ? logToStderr : () => undefined, packages);
     }),
   );
 }

@@ -10,6 +10,7 @@ import { programEnvironment } from '../../util/program-environment.ts';
 import { imageSources } from './image.ts';
 
 const maxAttempts = 3;
+const progressIntervalMs = 15_000;
 const progressPrefix = 'progress: ';
 
 export async function inTemporaryFolder(cache: string, work: (folder: string) => Promise<void>): Promise<void> {
@@ -29,7 +30,7 @@ interface StepOptions {
   readonly folder?: string;
   /** Whether the step downloads Debian packages, and so needs apt's proxy and Debian's keys. */
   readonly usesApt?: boolean;
-  /** Receives the rest of each line of standard output that starts with "progress: ". */
+  /** Receives the rest of each line of output that starts with "progress: ". */
   readonly log?: (line: string) => void;
 }
 
@@ -73,14 +74,12 @@ export async function run(program: string, args: string[], { folder, usesApt = f
   return new Promise((resolve, reject) => {
     const child = spawn(command, rest, { stdio: ['ignore', 'pipe', 'pipe'], env });
     let output = '';
-    const append = (text: Buffer | string): void => {
-      output = (output + text.toString()).slice(-4000);
-    };
-    createInterface({ input: child.stdout }).on('line', (line) => {
-      if (line.startsWith(progressPrefix)) log?.(line.slice(progressPrefix.length));
-      else append(`${line}\n`);
-    });
-    child.stderr.on('data', append);
+    // mmdebstrap sends the output of its hooks to standard error.
+    for (const input of [child.stdout, child.stderr])
+      createInterface({ input }).on('line', (line) => {
+        if (line.startsWith(progressPrefix)) log?.(line.slice(progressPrefix.length));
+        else output = `${output}${line}\n`.slice(-4000);
+      });
     child.once('error', reject);
     child.once('close', (code, signal) => {
       if (code === 0) resolve();
@@ -89,10 +88,14 @@ export async function run(program: string, args: string[], { folder, usesApt = f
   });
 }
 
+export const logToStderr = (line: string): void => void process.stderr.write(`regent: ${line}\n`);
+
+/** Runs a step, and logs its start, its running time at intervals, and its duration. */
 export async function timed<T>(log: (line: string) => void, step: string, work: () => Promise<T>): Promise<T> {
   log(`${step} …`);
   const start = performance.now();
-  const result = await work();
+  const timer = setInterval(() => log(`${step} … ${Math.round((performance.now() - start) / 1000)} s`), progressIntervalMs);
+  const result = await work().finally(() => clearInterval(timer));
   log(`${step}: ${((performance.now() - start) / 1000).toFixed(1)} s`);
   return result;
 }

@@ -67,6 +67,7 @@ export class FakeCheckout implements Disposable {
     for (const program of basics) symlinkSync(found(program), join(this.bin, program));
     this.program('sleep', '');
     this.program('uname', 'echo x86_64');
+    this.program('python3', `mkdir -p "$4/bin"; printf '#!/bin/sh\\n' > "$4/bin/python3"; chmod 755 "$4/bin/python3"`);
     copyFileSync(launcher, join(this.root, 'regent'));
     writeFileSync(join(this.root, 'package-lock.json'), '{"lockfileVersion":3}');
     writeFileSync(join(this.root, 'src/cli/main.ts'), '');
@@ -91,7 +92,6 @@ export class FakeCheckout implements Disposable {
     const programs =
       'containerd conntrack docker dockerd glusterd gluster glusterfs ip ipset iptables mmdebstrap modprobe mount nft nsenter ps runc runsvdir ssh';
     for (const program of programs.split(' ')) this.program(program, '');
-    this.program('python3', `mkdir -p "$4/bin"; printf '#!/bin/sh\\n' > "$4/bin/python3"; chmod 755 "$4/bin/python3"`);
     for (const folder of ['image', 'bin']) mkdirSync(join(this.cache, folder), { recursive: true });
     writeFileSync(join(this.cache, 'bin/etcdctl'), '', { mode: 0o755 });
   }
@@ -115,6 +115,8 @@ export class FakeCheckout implements Disposable {
       const child = spawn(options.via ?? join(this.root, 'regent'), args, {
         cwd: options.from ?? '/',
         env: { PATH: this.bin, REGENT_CACHE: this.cache, CI: 'true', ...options.environment },
+        // Its own process group, which a stub can signal as Ctrl-C does.
+        detached: true,
         stdio: ['ignore', 'pipe', 'pipe'],
         ...(options.as !== undefined && { uid: options.as, gid: options.as }),
       });

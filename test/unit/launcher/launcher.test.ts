@@ -194,7 +194,7 @@ test(
   { skip: !isRoot && 'nobody but root gets that far' },
   async () => {
     using checkout = new FakeCheckout();
-    for (const tool of ['dpkg', 'mount', 'systemctl']) checkout.program(tool, '');
+    for (const tool of ['dpkg', 'mmdebstrap', 'mount', 'nsenter', 'systemctl']) checkout.program(tool, '');
     checkout.program('unshare', 'exec "${@:3}"');
     checkout.program('apt-get', 'case " $* " in *" install "*) exit 100 ;; esac');
     const file = join(checkout.folder, 'regent.yaml');
@@ -219,7 +219,7 @@ for (const [release, aptCache, expected] of [
 ] as const)
   test(`on ${release} the docker command is installed from ${expected}`, async () => {
     using checkout = new FakeCheckout();
-    for (const tool of ['dockerd', 'dpkg', 'mount', 'systemctl']) checkout.program(tool, '');
+    for (const tool of ['dockerd', 'dpkg', 'mmdebstrap', 'mount', 'nsenter', 'systemctl']) checkout.program(tool, '');
     checkout.program('unshare', 'exec "${@:3}"');
     checkout.program('apt-cache', aptCache);
     checkout.program('apt-get', 'exit 100');
@@ -418,7 +418,7 @@ test("Debian's archive keys are installed on a host that lacks them, such as Ubu
     const script = `/bin/mount -t tmpfs none /usr/share/keyrings && : >/usr/share/keyrings/${keyring}-archive-keyring.gpg && exec "$0" up`;
     await checkout.run(['--mount', 'sh', '-c', script, join(checkout.root, 'regent')], { via: '/usr/bin/unshare' });
     const install = checkout.calls().find((call) => /^apt-get .* install /.test(call)) ?? assert.fail('nothing was installed');
-    assert.equal(/ debian-archive-keyring .* gpg /.test(install), keyring === 'ubuntu', install);
+    assert.equal(/ debian-archive-keyring gpg /.test(install), keyring === 'ubuntu', install);
   }
 });
 
@@ -429,7 +429,7 @@ test('the vm suite installs QEMU, the node image and the page; the default run d
   assert.doesNotMatch((await checkout.run(['test'])).stderr, /qemu/);
   checkout.provideClusterTools();
   for (const program of ['qemu-system-x86_64', 'qemu-img', 'mkfs.ext4']) checkout.program(program, '');
-  assert.match((await checkout.run(['test', 'vm'])).stderr, /installed the node image[^]*installed the inspector's page/);
+  assert.match((await checkout.run(['test', 'vm'])).stderr, /installed the inspector's page[^]*installed the node image/);
 });
 
 for (const system of ['darwin24', 'msys', 'freebsd14.0'])

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { runDownload } from '../../../../src/provision/image/steps.ts';
+import { run, runDownload, timed } from '../../../../src/provision/image/steps.ts';
 
 test("a step's messages are not translated, so a full disk is recognized in any locale", async (t) => {
   const { env } = process;
@@ -12,4 +12,15 @@ test("a step's messages are not translated, so a full disk is recognized in any 
     console.error(isGerman ? 'Auf dem Gerät ist kein Speicherplatz mehr verfügbar' : 'No space left on device');
     process.exitCode = 2;`;
   await assert.rejects(runDownload('a source', process.execPath, ['--eval', step]), /the disk is full/);
+});
+
+test('a step reports its stages and its running time, until it fails', async (t) => {
+  t.mock.timers.enable({ apis: ['setInterval'] });
+  const lines: string[] = [];
+  const log = (line: string): void => void lines.push(line);
+  const step = timed(log, 'base', () => run('sh', ['-c', 'echo progress: unpacking >&2; printf broken >&2; exit 1'], { log }));
+  t.mock.timers.tick(15_000);
+  await assert.rejects(step, /exited with 1: broken$/);
+  t.mock.timers.tick(15_000);
+  assert.match(lines.join('|'), /^base …\|base … \d+ s\|unpacking$/);
 });
