@@ -14,9 +14,8 @@ class Ids:
         self._last = 0
 
     def new(self) -> int:
-        last = self._last or self._find_last()
         with self._lock:
-            self._last = max(self._last + 1, last + 1, now_ms())
+            self._last = max((self._last or self._find_last()) + 1, now_ms())
             return self._last
 
 

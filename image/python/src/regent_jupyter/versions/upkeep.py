@@ -3,7 +3,9 @@
 import threading
 import time
 from collections.abc import Callable
+from contextlib import suppress
 
+from regent_jupyter.container.settings import versions_bytes
 from regent_jupyter.contents.staging import RETAIN_S
 from regent_jupyter.contents.trees import status_of
 
@@ -20,7 +22,18 @@ def start(store: Store, changed: threading.Event, settle_deletions: Callable[[],
     threading.Thread(target=_run, args=(store, changed, settle_deletions), daemon=True).start()
 
 
+def _prepare_first_save(store: Store) -> None:
+    """
+    Finds the last id while the route is still closed. After a failure, the save does so itself. Cached names cannot mislead this,
+    because a replaced index keeps no other name.
+    """
+    if versions_bytes():
+        with suppress(OSError):
+            store.ids.new()
+
+
 def _run(store: Store, changed: threading.Event, settle_deletions: Callable[[], object]) -> None:
+    _prepare_first_save(store)
     # Leaves the share to the requests that waited for a failover.
     repair_at = measure_at = time.monotonic() + INTERVAL_S
     while True:

@@ -87,7 +87,7 @@ def main():
     from regent_jupyter.container import name_cache
     from regent_jupyter.data import routing as data_routing
     from regent_jupyter.logins import setup as logins
-    from regent_jupyter.server import visibility, warm_up
+    from regent_jupyter.server import hold, visibility, warm_up
     from regent_jupyter.jobs import handlers as jobs_handlers
     from regent_jupyter.reports import handlers as reports_handlers
     from regent_kernels.server import setup
@@ -112,7 +112,7 @@ def main():
             super().init_server_extensions()
 
         def init_httpserver(self):
-            self._http_server = regent_login.TrackingServer(
+            self._http_server = hold.HoldingServer(
                 logins.install(self), xheaders=self.trust_xheaders, max_body_size=self.max_body_size, max_buffer_size=self.max_buffer_size
             )
             self.io_loop.add_callback(self._stand_by)
@@ -158,9 +158,9 @@ def main():
                 writer.write(b"reloaded\n" if regent_login.reload_token(self, self._http_server) else b"invalid configuration\n")
             if order == "serve" and is_awaited(asker):
                 regent_login.reload_token(self, self._http_server)
-                # This host may have cached the name of a file that the previous server has replaced.
-                expiry = asyncio.sleep(0 if self._is_serving else name_cache.wait_s())
-                await asyncio.gather(registry.open(roster, self.root_dir), expiry)
+                if not self._is_serving:
+                    self._http_server.hold_requests(name_cache.wait_s(), exempt_path=f"{self.base_url}api/me")
+                await registry.open(roster, self.root_dir)
                 if is_awaited(asker):
                     writer.write(f"{await self._serve()}\n".encode())
             if order == "roster":
