@@ -10,6 +10,7 @@ from typing import Any, override
 
 from ipykernel.kernelapp import IPKernelApp
 from jupyter_client import localinterfaces
+from traitlets.config import Config
 
 from regent_jupyter.upstream.patch import UnknownVersionError
 
@@ -69,6 +70,15 @@ class SpareKernelApp(IPKernelApp):
         self._is_assigned = True
         self.load_config_file()
         # The command line overrides the files.
-        self.parse_command_line(sys.argv[1:])
+        self._apply_arguments(sys.argv[1:])
         self.is_configured = True
         super().init_connection_file()
+
+    def _apply_arguments(self, arguments: list[str]) -> None:
+        """Applies the command line. The usual one needs no parser, which is slow to build and causes a lookup on the share."""
+        match arguments:
+            case ["-f", file]:
+                self.argv = arguments
+                self.update_config(Config({"IPKernelApp": {"connection_file": file}}))
+            case _:
+                self.parse_command_line(arguments)
