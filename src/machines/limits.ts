@@ -144,7 +144,7 @@ export const limits = {
   publishNamesMs: 10_000,
   /** During a failover, the longest delay of new hosts tables, and the delay of the replacement launch. Both leave the CPU to Jupyter. */
   namesWaitMs: 250,
-  launchWaitMs: 1_000,
+  launchWaitMs: 1_500,
   /** Interval between audits of every container's hosts table. */
   namesAuditMs: 15_000,
 

@@ -23,7 +23,8 @@ import { IncidentSummary } from './summary.ts';
 const leadMs = 10_000;
 /** How long before an incident a logged event may be its cause. */
 const maxCauseAgeMs = 1_000;
-/** The delay of the first write, which most failovers do not last. */
+/** The delay of an incident's first write, which outlasts most failovers and the start of their kernels. */
+const firstSaveDelayMs = 2_000;
 const saveDelayMs = 1_000;
 /** Each write stores the whole recording, so they become rarer as an incident lasts. */
 const maxSaveIntervalMs = 15_000;
@@ -129,7 +130,7 @@ export class IncidentRecorder {
       return this.#outline === this.#baselineKey || !this.#is('healthy') ? undefined : this.#schedule(maxSaveIntervalMs);
     open.fromSeq ??= this.#leadSeq();
     const isRecovered = open.summary.recoveredMs !== null;
-    this.#schedule(isRecovered ? saveDelayMs : Math.min(maxSaveIntervalMs, Math.max(saveDelayMs, (atMs - open.openedMs) / 2)));
+    this.#schedule(isRecovered ? saveDelayMs : Math.min(maxSaveIntervalMs, Math.max(firstSaveDelayMs, (atMs - open.openedMs) / 2)));
   }
 
   /** Returns whether the change is worth recording. Routine audits change the facts too, and would crowd out the rest. */

@@ -35,7 +35,7 @@ const cniLabels = { id: cniIdLabel, network: 'regent.mesos.network' } as const;
 /** Delay before retrying a failed scan for orphaned containers. */
 const orphanRetryMs = 1_000;
 /** A failed container's removal waits this long, to leave the CPU to the failover. */
-const failoverMs = 400;
+const failoverMs = 1_500;
 /** Backoff for resending an unacknowledged update. As in Mesos, it doubles from 10 s to 10 min. */
 const retryMs = { shortest: 10_000, longest: 600_000 } as const;
 /** Default time between SIGTERM and SIGKILL, if the scheduler gives no kill policy. */
