@@ -118,6 +118,7 @@ const fields: Fields = {
   'daemon.deposed': { why: text },
   decision: { sentence: text },
   'etcd.start': { initialCluster: text, initialClusterState: oneOf('new', 'existing') },
+  'etcd.died': { taskId: text },
   'etcd.identified': { clusterId: text, leader: text },
   'etcd.observed': { healthy: list(text), voters: list(text), isSeeding: flag },
   'etcd.recover': { taskId: orNull(text) },

@@ -122,6 +122,7 @@ export type ClusterToGateway =
   | { type: 'leader.changed'; leader: ReachableNode | null }
   | { type: 'container.gone'; taskId: string }
   | { type: 'jupyter.died'; taskId: string }
+  | { type: 'etcd.died'; taskId: string }
   | RosterChanged;
 
 type RosterChanged = { type: 'roster.changed'; roster: Roster };

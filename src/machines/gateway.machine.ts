@@ -41,6 +41,7 @@ export const gatewayMachine = gateway.createMachine({
       states: {
         looking: {
           description: 'Detects an exit that was missed during a daemon restart or a broken connection.',
+          entry: assign({ suspect: null }),
           invoke: {
             id: 'lookAtJupyter',
             src: 'lookAtJupyter',
@@ -83,6 +84,7 @@ export const gatewayMachine = gateway.createMachine({
           { actions: withEvent('noteGone') },
         ],
         'jupyter.died': { guard: withEvent('isRoutedJupyterDead'), target: 'closing' },
+        'etcd.died': { actions: assign({ suspect: ({ event }) => event.taskId }) },
       },
     },
 

@@ -78,6 +78,7 @@ export const etcdActions = {
     const endpoints = etcdEndpoints(context.reports).filter(({ taskId }) => taskId !== event.taskId);
     if (endpoints.length === 0) return;
     enqueue.emit(reported(createEvent('leader.died', { taskId: event.taskId })));
+    enqueue.sendTo('gateway', { type: 'etcd.died', taskId: event.taskId });
     enqueue.sendTo('leaderWatch', { type: 'members.changed', endpoints, voters: votersOf(context) });
   }),
 

@@ -27,6 +27,8 @@ export interface GatewayContext {
   holder: string | null;
   /** Whether an earlier daemon may have started a Jupyter that the route does not name. If so, its serving lease must expire first. */
   hasUnseen: boolean;
+  /** The task id of a leader whose etcd has died since the latest probe began. Its route is closed without a drain. */
+  suspect: string | null;
   /** Consecutive attempts to start or to stop Jupyter in the same container. */
   attempts: number;
   /** Consecutive unanswered probes: of the routed Jupyter in `open`, and of the old Jupyter's container in `ending`. */
@@ -52,6 +54,7 @@ export function initialContext({ route }: GatewayInput): GatewayContext {
     host: hostNode(route),
     holder: null,
     hasUnseen: true,
+    suspect: null,
     attempts: 0,
     silences: 0,
     failedOn: [],
@@ -68,7 +71,8 @@ export function nextHolderOf({ leader, host }: Pick<GatewayContext, 'leader' | '
 
 /** Whether the leadership has left the routed container and that container is not known to have failed. */
 export function isPlannedMove(context: GatewayContext): boolean {
-  return context.route.container !== null && context.host !== null && nextHolderOf(context) !== null;
+  const { route, host, suspect } = context;
+  return route.container !== null && host !== null && host.taskId !== suspect && nextHolderOf(context) !== null;
 }
 
 /** The backoff before the next round of attempts to start Jupyter. */

@@ -67,6 +67,17 @@ for (const [standby, extraMs] of [
   });
 }
 
+test('the route of a killed leader closes without a drain, which would cost a second write', async () => {
+  for (const seed of seeds) {
+    const world = await ready(seed);
+    // Mesos is not told, because a real one reports the death only after the election.
+    world.containers.kill(world.leader ?? assert.fail());
+    assert.ok(await world.run(1_000, () => world.store.route.container === null));
+    assert.ok(!('drain' in world.store.route), `seed ${seed}`);
+    world.end();
+  }
+});
+
 test(`a leadership transfer causes at most ${allowedMs} ms of downtime`, async () => {
   for (const seed of seeds) {
     const world = await ready(seed);

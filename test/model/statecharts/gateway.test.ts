@@ -56,7 +56,8 @@ const inputs: readonly { readonly route: JupyterRoute }[] = [
 ];
 
 /** Bounds the search: large counters are explored in full only while there is no leader and no start has failed. */
-function shape({ route, leader, host, attempts, silences, failedOn, failure, rounds }: Context, { value }: Pick<Snapshot, 'value'>) {
+function shape(context: Context, { value }: Pick<Snapshot, 'value'>) {
+  const { route, leader, host, suspect, attempts, silences, failedOn, failure, rounds } = context;
   const at = JSON.stringify(value);
   const isAlone = leader === null && failedOn.length === 0;
   const isTrying = /starting|asking|failing/.test(at);
@@ -69,6 +70,7 @@ function shape({ route, leader, host, attempts, silences, failedOn, failure, rou
     [failedOn.some((taskId) => taskId === leader?.taskId), failedOn.some((taskId) => taskId !== leader?.taskId)],
     isTrying && failure.isStorage,
     isTrying && rounds > 1,
+    at.includes('"open"') && suspect === route.container,
   ];
 }
 
@@ -96,6 +98,7 @@ describeStatechart(gatewayMachine, {
     ...['a', 'b'].flatMap((taskId) => [
       { type: 'container.gone', taskId },
       { type: 'jupyter.died', taskId },
+      { type: 'etcd.died', taskId },
     ]),
   ],
   answers: {
@@ -148,7 +151,8 @@ describeStatechart(gatewayMachine, {
       ({ from, move, started }) => {
         const close = started.find(({ slot }) => slot === 'closeRoute');
         if (close === undefined || !(from.matches('open') || from.matches('draining'))) return;
-        const isMove = move?.kind === 'event' && move.event.type === 'leader.changed' && (from.context as Context).host !== null;
+        const { host, suspect } = from.context as Context;
+        const isMove = move?.kind === 'event' && move.event.type === 'leader.changed' && host !== null && host.taskId !== suspect;
         assert.equal((close.input as { drain: boolean }).drain, isMove);
       },
     'no Jupyter starts while another may run': () => {
@@ -245,7 +249,9 @@ describeStatechart(gatewayMachine, {
         if (move?.kind !== 'event' || !from.matches('open')) return;
         const { route } = from.context as Context;
         const { type, taskId, leader } = move.event as { type: string; taskId?: string; leader?: ReachableNode | null };
-        const mustClose = type === 'leader.changed' ? leader != null && leader.taskId !== route.container : taskId === route.container;
+        // The death of etcd may be a false report, so the route stays open until another container leads.
+        const hasDied = type !== 'etcd.died' && taskId === route.container;
+        const mustClose = type === 'leader.changed' ? leader != null && leader.taskId !== route.container : hasDied;
         assert.equal(
           started.some(({ slot }) => slot === 'closeRoute'),
           mustClose,
