@@ -68,6 +68,20 @@ test("the power cut of the active daemon's host shows its gap, and its failover 
   await replayIncident(visitor, failovers[1] ?? assert.fail());
 });
 
+test('no container looks healthy during the gap, and a long note does not widen the side column', async () => {
+  await using visitor = await Visitor.open(browser, `${url}&recording=2`);
+  const { page } = visitor;
+  await page.locator('.waterfall').first().waitFor();
+  await visitor.show('Cluster');
+  await page.locator('.lane', { hasText: 'Gaps' }).locator('.block').click({ force: true });
+  await page.locator('.headline-title', { hasText: 'No daemon is active' }).waitFor();
+  assert.equal(await page.locator('.container.idle').count(), 3);
+  const widthOfSide = (): Promise<number> => page.evaluate("document.querySelector('.cluster-side').scrollWidth");
+  const before = await widthOfSide();
+  await page.evaluate("document.querySelector('.part-note').append(' 10.230.0.1:2181,'.repeat(5))");
+  assert.equal(await widthOfSide(), before);
+});
+
 test('a recording needs the token, and an unknown one gets a clear answer', async () => {
   const { origin, searchParams } = new URL(url);
   const headers = { authorization: `Bearer ${searchParams.get('token')}` };

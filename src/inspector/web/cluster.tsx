@@ -219,7 +219,9 @@ function Container({
   readonly facts: ClusterFacts;
   readonly moment: Moment;
 }) {
-  const { tone, word } = standingOf(container);
+  const { tone: lastTone, word } = standingOf(container);
+  // Without a daemon, nothing confirms that the container is still healthy.
+  const tone = lastTone === 'good' && !hasDaemon(facts) ? 'idle' : lastTone;
   const actor = container.sessionId === null ? undefined : moment.store.stateAt(container.sessionId, moment.position);
   const definition = actor?.definitionId === undefined ? undefined : moment.store.definitions.get(actor.definitionId);
   const { timer } = actor === undefined ? { timer: null } : waitingOf(definition, actor);
