@@ -49,6 +49,7 @@ export async function killLeader(client: JupyterClient, healthy: () => Promise<C
   const killedAtMs = performance.now();
   killAll(pids);
   const tookMs = (await usableAtMs(client)) - killedAtMs;
+  process.stderr.write(`  killed ${leader}: usable after ${Math.round(tookMs)} ms\n`);
   await until('the leader is replaced', async () => (await healthy()).containers.every(({ taskId }) => taskId !== leader), 60_000, 500);
   return tookMs;
 }

@@ -7,8 +7,6 @@ import { roundsOr } from '../rounds.ts';
 import type { Row } from '../run.ts';
 import { cutWorstHost, killLeader } from '../server-faults.ts';
 
-const rounds = roundsOr(6);
-
 const countedSaves: Workload<Deployed> = {
   subjects: {
     save: { what: 'Servers: save a notebook' },
@@ -28,8 +26,11 @@ const countedSaves: Workload<Deployed> = {
 
 const killedLeaders: Workload<Deployed> = {
   subjects: { failover: { what: 'Servers: a killed leader, until a save and a cell succeed', limits: 'release.serverFailover' } },
-  rounds,
+  rounds: roundsOr(6),
   async prepare({ cluster, client }) {
+    // The first save and the first kernel of a new cluster also create their folders on the share.
+    await client.save('bench.txt', 'before the first kill');
+    await client.assertCellRuns();
     return async () => ({ failover: await killLeader(client, () => cluster.healthy()) });
   },
 };
@@ -39,7 +40,8 @@ const powerCuts: Workload<Deployed> = {
     usable: { what: 'Servers: a power cut, until a save and a cell succeed' },
     voters: { what: 'Servers: a power cut, until three voters' },
   },
-  rounds,
+  // A round takes over a minute on each side.
+  rounds: roundsOr(3),
   async prepare({ cluster, client }) {
     return async () => {
       const sample = await cutWorstHost(cluster, client);
