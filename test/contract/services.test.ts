@@ -13,7 +13,7 @@ import { skipUnless } from '../support/prerequisites.ts';
 
 describe('a service that does not start', { skip: skipUnless(findProgram('runsvdir') !== undefined, 'needs runit') }, () => {
   const runDir = mkdtempSync('/var/tmp/regent-services-');
-  const cluster = { runDir, logDir: join(runDir, 'logs') };
+  const cluster = { name: `services${process.pid}`, runDir, logDir: join(runDir, 'logs') };
   const services = servicesFolder(cluster);
   const start = (service: string): Promise<void> =>
     startService(services, service).then(() => awaitReady(cluster, service, () => false, 60_000));

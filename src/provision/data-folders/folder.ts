@@ -2,7 +2,6 @@
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { tryReadJson } from '../../util/files.ts';
-import { waitUntil } from '../../util/wait.ts';
 import type { Program } from '../program.ts';
 
 /** The result of a check. The service mounts the folder only while `path`, `owner`, `mountPoint` and `submounts` still hold. */
@@ -49,8 +48,6 @@ export function isSettled(home: DataHome): boolean {
   const settled = folderStates(home).flatMap(({ folder, isMounted, problem }) => (isMounted || problem !== '' ? folder : []));
   return isDeepStrictEqual(settled, recordedFolders(home));
 }
-
-export const untilSettled = (home: DataHome): Promise<boolean> => waitUntil(() => isSettled(home), 20_000, 100);
 
 export function dataProblems(home: DataHome): readonly string[] {
   const states = folderStates(home);

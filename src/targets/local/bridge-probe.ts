@@ -2,7 +2,8 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { createServer } from 'node:net';
-import { tryCommand } from '../../util/process.ts';
+import { programEnvironment } from '../../util/program-environment.ts';
+import { isWorking, pollWhileProgressing } from '../../util/progress-wait.ts';
 import type { LocalAgent, LocalCluster } from './description.ts';
 import { accepts } from '../../provision/bricks.ts';
 
@@ -59,5 +60,10 @@ async function isReachable({ netns, address }: LocalAgent, peer: LocalAgent): Pr
 
 async function connectsFrom({ netns }: LocalAgent, address: string, port: number): Promise<boolean> {
   const args = [`--net=${netns}`, 'bash', '--norc', '-c', `exec 3<>/dev/tcp/${address}/${port}`];
-  return (await tryCommand('nsenter', args, { timeoutMs: probeMs })).exitCode === 0;
+  const client = spawn('nsenter', args, { env: programEnvironment(), stdio: 'ignore' }).on('error', () => undefined);
+  // A client that waits for a CPU says nothing about the firewall.
+  const limits = { timeoutMs: probeMs, isProgressing: () => isWorking(Number(client.pid)) };
+  await pollWhileProgressing(() => client.exitCode !== null, Boolean, limits);
+  client.kill('SIGKILL');
+  return client.exitCode === 0;
 }

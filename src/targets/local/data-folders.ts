@@ -2,12 +2,13 @@
 import { realpathSync, rmSync } from 'node:fs';
 import { MachineError, UsageError } from '../../domain/errors.ts';
 import { hint } from '../../domain/hint.ts';
-import { dataProgram, recordedFolders, recordFile, untilSettled, type DataFolder } from '../../provision/data-folders/folder.ts';
+import { dataProgram, isSettled, recordedFolders, recordFile, type DataFolder } from '../../provision/data-folders/folder.ts';
 import { existingParent, writeDurably } from '../../util/files.ts';
 import { installationRoot } from '../../util/installation.ts';
 import { chooseDataFolders, isInside } from '../data-folders/choose.ts';
 import { clusterPaths, servicesFolder, type LocalCluster } from './description.ts';
 import type { MergedSettings } from './lifecycle/merge-settings.ts';
+import { pollStartup } from './service-logs.ts';
 import { addService, removeService, startService } from './services.ts';
 import { versions } from './versions/store.ts';
 
@@ -29,7 +30,7 @@ export async function showDataFolders(cluster: LocalCluster, folders: readonly D
   const storageDirs = agents.map(({ storageDir }) => storageDir);
   addService(services, logDir, { name: 'data', ...dataProgram(sourceDir, home, storageDirs) });
   await startService(services, 'data');
-  if (!(await untilSettled(home)))
+  if (!(await pollStartup(cluster, () => isSettled(home), Boolean, 20_000, 100)))
     throw new MachineError('data: the service that mounts the folders does not work', { next: `Check ${hint('logs data', name)}.` });
 }
 

@@ -151,7 +151,7 @@ async function checkNetworking(): Promise<Result> {
   const script = Object.entries(probes)
     .map(([feature, trial]) => `${trial} >/dev/null 2>&1 || echo "${feature}"`)
     .join('\n');
-  const { exitCode, stdout, stderr } = await tryCommand('unshare', ['--net', 'sh', '-c', script], { timeoutMs: 10_000 });
+  const { exitCode, stdout, stderr } = await tryCommand('unshare', ['--net', 'sh', '-c', script]);
   if (exitCode !== 0) throw new MachineError(`cannot create a network namespace: ${stderr.trim()}`, { next: inAVirtualMachine });
   if (stdout !== '') throw new MachineError(`the kernel lacks ${stdout.trim().replaceAll('\n', ', ')}`, { next: inAVirtualMachine });
   return ok('namespaces, veth pairs, bridges and nftables work');

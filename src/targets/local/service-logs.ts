@@ -1,15 +1,33 @@
 /** Waits for a service, and explains from the logs why it did not become ready. */
 import { join } from 'node:path';
 import { MachineError } from '../../domain/errors.ts';
-import { waitUntil } from '../../util/wait.ts';
+import { isWorking, pollWhileProgressing } from '../../util/progress-wait.ts';
+import { clusterPids } from './cgroups.ts';
 import { servicesFolder, type LocalCluster } from './description.ts';
 import { supervisorLogFolder } from './services.ts';
 import { tryRead } from '../../util/files.ts';
 
-type Logged = Pick<LocalCluster, 'runDir' | 'logDir'>;
+type Logged = Pick<LocalCluster, 'name' | 'runDir' | 'logDir'>;
 
 /** runsv could not execute the service's script, or the shell could not execute its program (sh(1), exit status). */
 const cannotExecute = /unable to start \.\/run|exited with status 12[67]$/;
+
+/** This many reports of the supervisor within one wait indicate a crash loop, which is work but no progress. */
+const crashLoopReports = 5;
+
+/** Polls for a step of the cluster's start, and resolves to the last result. The timeout is extended while its processes are working. */
+export function pollStartup<T>(
+  cluster: Logged,
+  probe: () => T | Promise<T>,
+  isDone: (result: T) => boolean,
+  timeoutMs: number,
+  intervalMs?: number,
+): Promise<T> {
+  const countReports = (): number => readLog(supervisorLogFolder(servicesFolder(cluster))).length;
+  const reportsBefore = countReports();
+  const isProgressing = (): boolean => countReports() < reportsBefore + crashLoopReports && clusterPids(cluster.name).some(isWorking);
+  return pollWhileProgressing(probe, isDone, { timeoutMs, intervalMs, isProgressing });
+}
 
 /** @throws {MachineError} with the service's last log lines, at the deadline or as soon as the service cannot be executed */
 export async function awaitReady(
@@ -30,7 +48,9 @@ export async function awaitReady(
     if (failedStarts() >= failedBefore + 2) throw failure('cannot be executed');
     return isReady();
   };
-  if (!(await waitUntil(check, deadlineMs, everyMs))) throw failure(`is not ready after ${deadlineMs / 1000} s`);
+  const beganMs = performance.now();
+  if (!(await pollStartup(cluster, check, Boolean, deadlineMs, everyMs)))
+    throw failure(`is not ready after ${Math.round((performance.now() - beganMs) / 1000)} s`);
 }
 
 /** A clause for an error message: the service's last output, and what its supervisor reported. Empty if there is neither. */

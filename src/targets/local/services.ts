@@ -22,6 +22,7 @@ import { join } from 'node:path';
 import { MachineError } from '../../domain/errors.ts';
 import type { Program } from '../../provision/program.ts';
 import { writeDurably, writeExecutable } from '../../util/files.ts';
+import { isWorking, pollWhileProgressing } from '../../util/progress-wait.ts';
 import { shellQuote } from '../../util/shell.ts';
 import { waitUntil } from '../../util/wait.ts';
 import { terminateProcesses, processesWithCommandLine, processesWorkingIn, programOf } from './processes.ts';
@@ -156,8 +157,9 @@ export const daemonServices = (folder: string): readonly string[] => serviceName
 export async function startService(folder: string, name: string): Promise<void> {
   const target = join(folder, name);
   rmSync(join(target, 'down'), { force: true });
+  const isProgressing = (): boolean => [...supervisors(folder), ...processesWorkingIn(folder)].some(isWorking);
   // The supervisor scans for new folders only every 5 s.
-  if (!(await waitUntil(() => hasSupervisor(folder, name), 10_000))) {
+  if (!(await pollWhileProgressing(() => hasSupervisor(folder, name), Boolean, { timeoutMs: 10_000, isProgressing }))) {
     throw new MachineError(`the service ${name} has no supervisor`, { next: 'Run `./regent down`, then `./regent up`.' });
   }
   sendControl(folder, name, 'u');

@@ -8,13 +8,12 @@ import { chownShare } from '../../provision/owned-folder.ts';
 import { volumeOptions } from '../../provision/storage.ts';
 import { replaceFile, writeDurably, tryRead, tryReadJson } from '../../util/files.ts';
 import { tryCommand, type CommandResult } from '../../util/process.ts';
-import { waitUntil, poll } from '../../util/wait.ts';
 import { agentFolders } from './agent-mounts.ts';
 import { brickOf, bricksOf, maxReplica } from './bricks.ts';
 import type { LocalCluster } from './description.ts';
 import { isMountPoint } from './mounts.ts';
 import { terminateProcesses, processesIn, programOf } from './processes.ts';
-import { awaitReady } from './service-logs.ts';
+import { awaitReady, pollStartup } from './service-logs.ts';
 import { addService, isRunning, servicePid, signalService, startService, stopService } from './services.ts';
 import { clientAddresses, shareClients, type ShareClient } from './share-clients.ts';
 import { succeeds } from '../../util/attempt.ts';
@@ -203,8 +202,10 @@ async function createVolume(cluster: LocalCluster, plan: VolumeConfig): Promise<
   const [first, ...others] = bricksOf(cluster);
   if (first === undefined) return;
   for (const { address } of others) await glusterOrThrow(cluster, ['peer', 'probe', address]);
-  const joined = await waitUntil(
+  const joined = await pollStartup(
+    cluster,
     async () => ((await gluster(cluster, ['pool', 'list'])).stdout.match(/\bConnected\b/g) ?? []).length === plan.bricks.length,
+    Boolean,
     20_000,
     100,
   );
@@ -265,7 +266,7 @@ async function prepareShare(cluster: LocalCluster): Promise<void> {
   if (first === undefined) return;
   const { share } = agentFolders(cluster, first);
   // Until enough bricks are connected the volume is read-only.
-  const usable = await waitUntil(() => succeeds(Promise.try(chownShare, share)), 30_000, 50);
+  const usable = await pollStartup(cluster, () => succeeds(Promise.try(chownShare, share)), Boolean, 30_000, 50);
   if (!usable) throw new MachineError('the shared storage cannot be written', { next: `Run ${hint('logs share', cluster.name)}.` });
 }
 
@@ -274,7 +275,7 @@ async function awaitBricks(cluster: LocalCluster, required = bricksOf(cluster).l
   const count = bricksOf(cluster).length;
   const countOnline = async (): Promise<number> =>
     countOnlineBricks((await gluster(cluster, ['volume', 'status', volume, '--xml'])).stdout);
-  const online = await poll(countOnline, (found) => found >= count, 20_000, 50);
+  const online = await pollStartup(cluster, countOnline, (found) => found >= count, 20_000, 50);
   if (online < required)
     throw new MachineError(`only ${online} of ${count} GlusterFS bricks are online`, {
       next: `Run ${hint('logs glusterd-agent1', cluster.name)}.`,

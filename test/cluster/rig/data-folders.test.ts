@@ -7,7 +7,7 @@ import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { afterEach, beforeEach, test } from 'node:test';
 import { readSettings } from '../../../src/domain/settings.ts';
-import { dataProblems, dataProgram, recordedFolders, recordFile, untilSettled } from '../../../src/provision/data-folders/folder.ts';
+import { dataProblems, dataProgram, isSettled, recordedFolders, recordFile } from '../../../src/provision/data-folders/folder.ts';
 import { chooseDataFolders } from '../../../src/targets/data-folders/choose.ts';
 import { mountPointsUnder, mounts, removeFolder, unmountUnder } from '../../../src/targets/local/mounts.ts';
 import { replaceFile } from '../../../src/util/files.ts';
@@ -52,7 +52,7 @@ async function show(...entries: readonly string[]): Promise<void> {
   replaceFile(recordFile(home()), JSON.stringify(await choose(entries)));
   const [program = '', ...args] = dataProgram(installationRoot, home(), [join(work, 'run/local'), join(work, 'run/server')]).command;
   service ??= spawn(program, args, { stdio: ['ignore', 'ignore', 'inherit'] });
-  assert.ok(await untilSettled(home()));
+  await until('the folders are settled', () => isSettled(home()), 20_000, 100);
 }
 
 test('unsuitable folders are refused', async () => {

@@ -6,6 +6,7 @@ import { MachineError, errorMessageOf } from '../../../domain/errors.ts';
 import type { Containerizer } from '../../../domain/mesos/task-info.ts';
 import { poll } from '../../../util/wait.ts';
 import type { LocalCluster } from '../description.ts';
+import { pollStartup } from '../service-logs.ts';
 
 /** How long to wait for newly started agents to register. */
 const registrationTimeoutMs = 20_000;
@@ -44,7 +45,7 @@ export async function findMaster(access: MesosAccess, withinMs = masterTimeoutMs
 export async function joinMesos(cluster: LocalCluster, access: MesosAccess, requested: Containerizer | undefined): Promise<Containerizer> {
   const mesos = access.masters;
   const check = (): Promise<string | null> => agentsOf(access).then((agents) => whyAgentsUnusable(cluster, mesos, agents), errorMessageOf);
-  const problem = await poll(check, (found) => found === null, registrationTimeoutMs, pollIntervalMs);
+  const problem = await pollStartup(cluster, check, (found) => found === null, registrationTimeoutMs, pollIntervalMs);
   if (problem !== null) {
     const name = cluster.name === 'regent' ? '' : ` --name ${cluster.name}`;
     throw new MachineError(problem, {

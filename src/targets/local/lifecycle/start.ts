@@ -14,14 +14,13 @@ import { defaultMemoryMib, parseInspect, parseListen, type Settings } from '../.
 import { withoutLogins } from '../../../domain/settings/topics/logins.ts';
 import { isOperational, type ClusterStatus } from '../../../domain/monitoring/status.ts';
 import { replaceFile } from '../../../util/files.ts';
-import { waitUntil } from '../../../util/wait.ts';
 import { alignBootService } from '../boot-service.ts';
 import { brickOf, bricksOf } from '../bricks.ts';
 import { clusterServices } from '../cluster-services.ts';
 import { readDescription, clusterPaths, servicesFolder, type LocalCluster } from '../description.ts';
 import { checkMachine } from '../host-checks.ts';
 import { isPortFree } from '../../../util/ports.ts';
-import { logTail } from '../service-logs.ts';
+import { logTail, pollStartup } from '../service-logs.ts';
 import { addService, isRunning, startService } from '../services.ts';
 import { infraEtcdOf } from '../infra-etcd.ts';
 import { mesosCredentials } from '../mesos-credentials.ts';
@@ -212,19 +211,19 @@ export function addClusterServices(cluster: LocalCluster, runtime: Runtime, sett
 }
 
 async function awaitHealthy(cluster: LocalCluster, progress: Progress): Promise<ClusterStatus> {
-  let status: ClusterStatus | null = null;
-  const isHealthy = await waitUntil(async () => {
-    status = await readStatus(socketPath(cluster.name));
+  const beganMs = performance.now();
+  const probe = async (): Promise<ClusterStatus | null> => {
+    const status = await readStatus(socketPath(cluster.name));
     const sentence = status?.waitingFor.at(0);
     // Show only the first sentence. The rest is advice, which matters only if the wait persists.
     if (sentence !== undefined) progress.detail(sentence.split(/\. (?=[A-Z])/)[0] ?? sentence);
-    return status !== null && isOperational(status);
-  }, healthyTimeoutMs);
-  const last = status as ClusterStatus | null;
-  if (isHealthy && last !== null) return last;
+    return status;
+  };
+  const last = await pollStartup(cluster, probe, (status) => status !== null && isOperational(status), healthyTimeoutMs);
+  if (last !== null && isOperational(last)) return last;
   throw new RegentError(
     'REGENT_NOT_WHOLE',
-    `the cluster is not healthy after ${healthyTimeoutMs / 1000} s: ` +
+    `the cluster is not healthy after ${Math.round((performance.now() - beganMs) / 1000)} s: ` +
       `${last?.waitingFor.at(0) ?? `the daemon is not responding${logTail(cluster, 'daemon')}`}`,
     {
       next: `Regent keeps trying. Check ${hint('status', cluster.name)} and ${hint('logs daemon', cluster.name)}.`,
