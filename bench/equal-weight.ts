@@ -1,7 +1,7 @@
-/** A local cluster has the highest CPU weight. A baseline without it would lose on a busy machine for that reason alone. Needs root. */
+/** A local cluster's processes share one CPU weight. A baseline gets the same cgroups, so that other load slows both alike. Needs root. */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { containersCgroup, prioritizeCpu, hierarchies, removeCgroups, clusterCgroup } from '../src/targets/local/cgroups.ts';
+import { containersCgroup, createCpuGroups, hierarchies, removeCgroups, clusterCgroup } from '../src/targets/local/cgroups.ts';
 import { deferCleanup } from './cleanup.ts';
 
 /** Gives this process and those that it starts the same weight, and returns the control group for a baseline's containers. */
@@ -17,7 +17,7 @@ export function takeEqualWeight(): Disposable & { readonly cgroupParent: string 
     moveTo(original);
     removeCgroups(clusterCgroup(name));
   });
-  prioritizeCpu(name, ['services', 'containers']);
+  createCpuGroups(name, ['services', 'containers']);
   moveTo(`${clusterCgroup(name)}/services`);
   return { ...cleanup, cgroupParent: containersCgroup(name) };
 }

@@ -2,7 +2,7 @@ import { closeSync, constants, fchmodSync, fchownSync, fstatSync, mkdirSync, ope
 import { join } from 'node:path';
 
 /** uid of `regent` in the node image. */
-const regentUid = 1000;
+export const regentUid = 1000;
 
 /** Gives the share and its notebook folder to the containers' user. */
 export function chownShare(share: string): void {

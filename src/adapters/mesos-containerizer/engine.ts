@@ -47,7 +47,7 @@ export function createMesosContainers(agents: readonly string[], access: AgentAc
     return containers;
   }
 
-  /** Asks no agent while the listed executor lives: commands in containers have the cluster's CPU weight, and can starve the agents. */
+  /** Asks no agent while the listed executor lives: commands in containers compete with the agents for the CPU, and can starve them. */
   async function pidOf(id: string): Promise<number> {
     const known = executors.get(id);
     if (known !== undefined && known.startTime !== null && known.startTime === startTimeOf(known.pid)) return known.pid;

@@ -2,13 +2,19 @@
  * The cgroup of a local cluster (cgroups(7); version 1, version 2 or hybrid). Every process and container of the cluster stays in it for
  * life, whatever it forks or renames itself to. `down` therefore needs no process names, and never kills a reused pid.
  */
-import { existsSync, mkdirSync, readdirSync, readFileSync, rmdirSync, writeFileSync } from 'node:fs';
+import { existsSync, globSync, mkdirSync, readdirSync, readFileSync, rmdirSync, writeFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { tryRead } from '../../util/files.ts';
 import { attempt } from '../../util/attempt.ts';
 
 export const clusterCgroup = (name: string): string => `regent-${name}`;
+
+/** Holds the cluster's etcd processes in version 1's cpu hierarchy (etcd-priority.ts). No cluster has a dot in its name. */
+export const etcdCgroup = (name: string): string => `${clusterCgroup(name)}.etcd`;
+
+/** The cluster's top-level cgroups. */
+export const cgroupsOf = (name: string): readonly string[] => [clusterCgroup(name), etcdCgroup(name)];
 
 /** The parent cgroup of Docker's containers. It is absolute, because a relative path would be below dockerd's own cgroup. */
 export const containersCgroup = (name: string): string => `/${clusterCgroup(name)}/containers`;
@@ -62,27 +68,25 @@ export function createServicesCgroup(name: string, mounted = hierarchies()): rea
   return joined;
 }
 
-/** Near-maximum CPU weights, by cgroup version. The defaults are 1024 (`cpu.shares`) and 100 (`cpu.weight`). */
-const highWeights = { 1: { file: 'cpu.shares', weight: '200000' }, 2: { file: 'cpu.weight', weight: '10000' } } as const;
+const defaultWeights = { 1: { file: 'cpu.shares', weight: '1024' }, 2: { file: 'cpu.weight', weight: '100' } } as const;
 
-/**
- * Gives the cluster's services and containers CPU priority over the rest of the host. Idle CPU time remains available to others.
- *
- * A cgroup's weight covers all its processes, so by default the whole cluster would get the share of one competing process. etcd would then
- * miss heartbeats and hold spurious elections.
- */
-export function prioritizeCpu(name: string, groups: readonly string[], mounted = hierarchies()): void {
+/** Creates children of the cluster's cgroup with equal CPU weights, so that busy containers cannot starve the services. */
+export function createCpuGroups(name: string, groups: readonly string[], mounted = hierarchies()): void {
   for (const { path: root, version, hasCpu } of mounted) {
     if (!hasCpu) continue;
-    const { file, weight } = highWeights[version];
     const local = join(root, clusterCgroup(name));
-    mkdirSync(local, { recursive: true });
+    for (const group of groups) mkdirSync(join(local, group), { recursive: true });
     if (version === 2) for (const folder of [root, local]) enableController(join(folder, 'cgroup.subtree_control'), 'cpu', writeFileSync);
-    for (const folder of [local, ...groups.map((group) => join(local, group))]) {
-      mkdirSync(folder, { recursive: true });
-      // A host that is itself a container may refuse the write. `verify` reports any resulting problem.
-      attempt(() => writeFileSync(join(folder, file), weight));
-    }
+  }
+}
+
+/** Gives a running cluster the default CPU weight. Releases up to 0.5.0 set a high one, with which busy kernels starved the host. */
+export function resetCpuWeight(name: string, mounted = hierarchies()): void {
+  for (const { path: root, version, hasCpu } of mounted) {
+    if (!hasCpu) continue;
+    const { file, weight } = defaultWeights[version];
+    // A host that is itself a container may refuse the write.
+    for (const path of globSync(join(root, clusterCgroup(name), `{,*/}${file}`))) attempt(() => writeFileSync(path, weight));
   }
 }
 
@@ -108,7 +112,7 @@ const containersCpuMillis = 950;
 const cpuPeriodUs = 100_000;
 
 /**
- * Caps each container cgroup at 95 % of the host's CPUs. With their high weight, busy containers would otherwise starve the host.
+ * Caps each container cgroup at 95 % of the host's CPUs. The rest remains even for programs with the lowest priority.
  *
  * @param groups the children of the cluster's cgroup that hold containers
  */
@@ -159,23 +163,30 @@ function enableController(path: string, controller: string, write: (path: string
 
 /** The pids of the cluster's processes, including those in containers. */
 export function clusterPids(name: string): readonly number[] {
-  const group = clusterCgroup(name);
+  const groups = cgroupsOf(name);
   return readdirSync('/proc')
-    .filter((entry) => /^\d+$/.test(entry) && isMember(entry, group))
+    .filter((entry) => /^\d+$/.test(entry) && isMember(entry, groups))
     .map(Number);
 }
 
-function isMember(pid: string, group: string): boolean {
+function isMember(pid: string, groups: readonly string[]): boolean {
   // A process that has exited has neither file.
-  if (!isCgroupMember(tryRead(`/proc/${pid}/cgroup`) ?? '', group)) return false;
+  if (!isCgroupMember(tryRead(`/proc/${pid}/cgroup`) ?? '', groups)) return false;
   const stat = tryRead(`/proc/${pid}/stat`);
   // Zombies do not count. In /proc/PID/stat the state follows the parenthesized name (proc(5)).
   return stat !== null && !/\) Z /.test(stat);
 }
 
 /** @param text the content of /proc/PID/cgroup: one `id:controllers:path` line per hierarchy */
-function isCgroupMember(text: string, group: string): boolean {
-  return text.split('\n').some((line) => line.split(':').slice(2).join(':').split('/').includes(group));
+function isCgroupMember(text: string, groups: readonly string[]): boolean {
+  return text.split('\n').some((line) =>
+    line
+      .split(':')
+      .slice(2)
+      .join(':')
+      .split('/')
+      .some((part) => groups.includes(part)),
+  );
 }
 
 /** The folders of a group in all hierarchies. */

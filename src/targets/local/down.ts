@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { RegentError } from '../../domain/errors.ts';
 import { tryCommand } from '../../util/process.ts';
 import { waitUntil } from '../../util/wait.ts';
-import { cgroupFolders, clusterPids, removeCgroups, clusterCgroup } from './cgroups.ts';
+import { cgroupFolders, clusterPids, removeCgroups, cgroupsOf } from './cgroups.ts';
 import { readFormerDescription, readDescription, clusterPaths, servicesFolder, type LocalCluster } from './description.ts';
 import { deleteContainerRecords, removeContainers } from './docker.ts';
 import { tableOf } from './firewall.ts';
@@ -115,10 +115,10 @@ async function sweep(name: string): Promise<void> {
   await tryCommand('nft', ['delete', 'table', 'ip', tableOf(name)]);
   for (const folder of [run, state]) await unmountUnder(folder);
   // A cgroup stays busy until its last process has released its resources, which takes seconds on a loaded host.
-  const group = clusterCgroup(name);
+  const groups = cgroupsOf(name);
   await waitUntil(() => {
-    removeCgroups(group);
-    return cgroupFolders(group).length === 0;
+    for (const group of groups) removeCgroups(group);
+    return groups.flatMap(cgroupFolders).length === 0;
   }, 30_000);
 }
 

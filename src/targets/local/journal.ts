@@ -26,7 +26,7 @@ export type Entry =
   | { readonly kind: 'nftRule'; readonly family: string; readonly table: string; readonly chain: string; readonly comment: string }
   | { readonly kind: 'nftTable'; readonly family: string; readonly name: string }
   | ({ readonly kind: 'firewalld' } & FirewalldSetting)
-  /** The cgroup of all the cluster's processes and containers. */
+  /** A top-level cgroup of the cluster. */
   | { readonly kind: 'cgroup'; readonly name: string }
   | { readonly kind: 'services'; readonly folder: string };
 

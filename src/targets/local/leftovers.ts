@@ -1,7 +1,7 @@
 /** Finds a local cluster's resources on the host without using its journal. */
 import { existsSync, readdirSync } from 'node:fs';
 import { tryRead } from '../../util/files.ts';
-import { cgroupFolders, clusterPids, clusterCgroup } from './cgroups.ts';
+import { cgroupFolders, clusterPids, cgroupsOf } from './cgroups.ts';
 import { clusterPaths } from './description.ts';
 import { isOnlyUsersMount, mountPointsUnder } from './mounts.ts';
 import { processesIn } from './processes.ts';
@@ -30,7 +30,9 @@ export function findLeftovers(name: string): readonly string[] {
       ...processesIn(`${namespaces}/${namespace}`).map((pid) => `${describeProcess(pid)} in ${namespace}`),
     ]),
     ...clusterPids(name).map(describeProcess),
-    ...cgroupFolders(clusterCgroup(name)).map((path) => `control group ${path}`),
+    ...cgroupsOf(name)
+      .flatMap(cgroupFolders)
+      .map((path) => `control group ${path}`),
   ];
 }
 

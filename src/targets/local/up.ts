@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { readKeyFile } from '../../adapters/store/key-file.ts';
 import { createAgentFolders } from './agent-mounts.ts';
 import {
-  prioritizeCpu,
+  createCpuGroups,
   forbidSwap,
   capContainerCpu,
   createLimitableCgroup,
@@ -161,7 +161,7 @@ export async function supervise(cluster: LocalCluster, add: (services: string) =
   mkdirSync(services, { recursive: true });
   add(services);
   const agents = cluster.mesos === 'external' ? cluster.agents.map(mesosGroup) : [];
-  prioritizeCpu(cluster.name, ['services', 'containers', ...agents]);
+  createCpuGroups(cluster.name, ['services', 'containers', ...agents]);
   forbidSwap(cluster.name);
   capContainerCpu(cluster.name, ['containers', ...agents]);
   await superviseServices(services, createServicesCgroup(cluster.name));

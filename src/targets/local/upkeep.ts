@@ -8,11 +8,14 @@ import { type RegentEvent } from '../../domain/events/catalog.ts';
 import { restartIfCompiled } from '../../util/compile-cache.ts';
 import { agentLinks } from './agent-links.ts';
 import { watchPendingChange } from './apply/watch.ts';
+import { resetCpuWeight } from './cgroups.ts';
 import { completeCalico } from './control-plane.ts';
 import { readDescription } from './description.ts';
 import { scheduleInfraEtcdSnapshots } from './infra-etcd-snapshot.ts';
 import { certifiedInfraEtcdOf } from './infra-etcd.ts';
 import { startDiskGuard } from './disk-guard.ts';
+import { keepEtcdPrioritized } from './etcd-priority.ts';
+import { journalOf } from './journal.ts';
 import { startHostReconciler } from './host-reconciler.ts';
 import { startRouteReconciler } from './routes.ts';
 import { followEgressPolicy } from '../../adapters/egress/router/service.ts';
@@ -26,6 +29,9 @@ const docker = createDockerEngine(cluster.dockerHost);
 const nodes = cluster.agents.map(({ name }) => name);
 const linksOf = (node: string): ReturnType<typeof agentLinks> => agentLinks(cluster, node);
 
+keepEtcdPrioritized(cluster.name, journalOf(cluster.name));
+// An upgrade keeps the cgroups, but restarts this service.
+resetCpuWeight(cluster.name);
 startRouteReconciler(cluster, (why) => fail(why, 1));
 startHostReconciler(cluster, report);
 watchPendingChange(cluster.name);

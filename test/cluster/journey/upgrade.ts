@@ -9,6 +9,7 @@ import { tryCommand } from '../../../src/util/process.ts';
 import { timeoutMs } from '../../package/installation.ts';
 import type { LocalStatus } from '../../servers/hosts/hosted-cluster.ts';
 import { lastRelease, prepareRelease } from '../../servers/hosts/releases.ts';
+import { assertOnlyEtcdHasPriority } from '../rig/cpu-weights.ts';
 import { installRegent, type Installation } from '../rig/installed.ts';
 import { succeeds } from '../rig/lifecycle/etcd-client.ts';
 import { healthy, listen, name, type regent } from '../rig/test-cluster.ts';
@@ -41,7 +42,7 @@ export function upgradeTests(): void {
     assert.equal(to, commandVersion(), 'the package has the same sources as the checkout');
     await assertNoRequestFails(() => installed('upgrade'));
 
-    await healthy();
+    await assertOnlyEtcdHasPriority(name, (await healthy()).containers.length);
     const { version, applied } = JSON.parse(await installed('status', '--json')) as LocalStatus;
     assert.deepEqual([version, applied?.image], [to, nodeImage().tag]);
     await assertDataKept();

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import { readAuthHeaders } from '../../../src/embedded/mesos/credentials.ts';
-import { clusterPids, removeCgroups, clusterCgroup } from '../../../src/targets/local/cgroups.ts';
+import { clusterPids, removeCgroups, cgroupsOf } from '../../../src/targets/local/cgroups.ts';
 import { readDescription, clusterPaths } from '../../../src/targets/local/description.ts';
 import { linksOf, namespacesOf } from '../../../src/targets/local/leftovers.ts';
 import { mesosCredentials } from '../../../src/targets/local/mesos-credentials.ts';
@@ -127,6 +127,6 @@ export async function rebootHost(name: string): Promise<void> {
   for (const folder of [run, state]) await unmountUnder(folder);
   for (const namespace of namespacesOf(name)) await tryCommand('ip', ['netns', 'delete', namespace]);
   for (const link of linksOf(name)) await tryCommand('ip', ['link', 'delete', link]);
-  removeCgroups(clusterCgroup(name));
+  for (const group of cgroupsOf(name)) removeCgroups(group);
   await removeFolder(run);
 }

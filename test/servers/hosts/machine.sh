@@ -50,7 +50,7 @@ start_nspawn() {
     for file in cpuset.cpus cpuset.mems; do
       if [ -e "$parent/tasks" ] && [ -e "$parent/$file" ]; then cat "$parent/$file" >"$parent/$name/$file"; fi
     done
-    # A cluster's CPU weight counts only inside the host, so the host needs the same weight (see src/targets/local/cgroups.ts). With
+    # etcd's CPU weight counts only inside the host, so the host needs the same weight (see src/targets/local/etcd-priority.ts). With
     # version 2 it would starve the test's clients, which share-cpu.sh cannot raise, and the kernel's WireGuard.
     if [ -e "$parent/$name/cpu.shares" ]; then echo 200000 >"$parent/$name/cpu.shares"; fi
     echo 0 >"$parent/$name/cgroup.procs"

@@ -1,11 +1,12 @@
 /** A local cluster's cgroups: which ones its processes join, and their CPU priority. */
 import assert from 'node:assert/strict';
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, globSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import {
-  prioritizeCpu,
+  createCpuGroups,
+  resetCpuWeight,
   forbidSwap,
   hierarchies,
   capContainerCpu,
@@ -57,17 +58,34 @@ test('with only cgroup v2, services join a single cgroup', (context) => {
   assert.deepEqual(createServicesCgroup('one', mounted), [join(mounted[0]?.path ?? '', 'regent-one/services/cgroup.procs')]);
 });
 
-test('services and containers get a high CPU weight in every hierarchy with the cpu controller', (context) => {
+test('services and containers get a cgroup with the default weight in every hierarchy with the cpu controller', (context) => {
   const mounted = fake(context, { version: 2, hasCpu: false }, { version: 1, hasCpu: true }, { version: 2, hasCpu: true });
-  prioritizeCpu('one', ['services', 'containers'], mounted);
+  createCpuGroups('one', ['services', 'containers'], mounted);
   const [without = '', first = '', second = ''] = mounted.map(({ path }) => path);
   assert.ok(!existsSync(join(without, 'regent-one')));
-  for (const group of ['regent-one', 'regent-one/services', 'regent-one/containers']) {
-    assert.equal(read(first, group, 'cpu.shares'), '200000');
-    assert.equal(read(second, group, 'cpu.weight'), '10000');
-  }
+  assert.deepEqual(globSync('regent-one/**/*', { cwd: first }).toSorted(), ['regent-one/containers', 'regent-one/services']);
+  assert.deepEqual(globSync('**/cpu.weight', { cwd: second }), []);
   for (const group of ['', 'regent-one']) assert.equal(read(second, group, 'cgroup.subtree_control'), '+cpu');
 });
+
+for (const [version, file, normal] of [
+  [1, 'cpu.shares', '1024'],
+  [2, 'cpu.weight', '100'],
+] as const)
+  test(`on cgroup v${version}, an earlier release's weights are reset, but not those of containers or other clusters`, (context) => {
+    const mounted = fake(context, { version, hasCpu: true });
+    const groups = ['regent-one', 'regent-one/services', 'regent-one/containers', 'regent-one/containers/id', 'regent-two'];
+    const folders = groups.map((group) => join(mounted[0]?.path ?? '', group));
+    for (const folder of folders) {
+      mkdirSync(folder);
+      writeFileSync(join(folder, file), '10000');
+    }
+    resetCpuWeight('one', mounted);
+    assert.deepEqual(
+      folders.map((folder) => read(folder, file)),
+      [normal, normal, normal, '10000', '10000'],
+    );
+  });
 
 test('containers are capped at 95 % of the CPUs in both cgroup versions', (context) => {
   const mounted = fake(context, { version: 1, hasCpu: true }, { version: 2, hasCpu: true });
