@@ -42,6 +42,7 @@ export const limits = {
   'egress.queries': { unit: '× the host', goal: 1.3, guard: 1.3 },
   'jobs.report': { unit: '× papermill and nbconvert', goal: 1, guard: 1 },
   'jobs.open': { unit: '× JupyterLab', goal: 0.333, guard: 0.333 },
+  'host-load.program': { unit: '× the load outside Regent', goal: 1.5, guard: 1.5 },
   'repair.follower': { unit: '× the script', goal: 1, guard: 1.3 },
   'up.first': { unit: '× the script', goal: 1.2, guard: 1.3 },
   'up.restart': { unit: '× the script', goal: 0.7, guard: 0.85 },
@@ -50,6 +51,7 @@ export const limits = {
   'servers.usable': { unit: 's', goal: 8, guard: 8 },
   'servers.voters': { unit: 's', goal: 30, guard: 30 },
   'incidents.open': { unit: 's', goal: 1, guard: 2.5 },
+  'host-load.elections': { unit: 'elections', goal: 0, guard: 0 },
   'daemon.cpu': { unit: '%', goal: 3, guard: 3 },
   'daemon.memory': { unit: 'MB', goal: 130, guard: 145 },
   // A slow machine takes 35 to 65. The benchmark also limits the ratio to an event without an inspector.
