@@ -9,11 +9,13 @@ import { lowMemoryFlags, regentProgram, type Program } from '../../provision/pro
 import { writeIfDifferent } from '../../util/files.ts';
 import { agentFolders } from './agent-mounts.ts';
 import type { LocalAgent, LocalCluster } from './description.ts';
+import { prioritizeEtcd } from './etcd-priority.ts';
 import { repairInfraEtcd } from './infra-etcd-snapshot.ts';
 import { enableInfraEtcdAuth, createLogins } from './infra-etcd-users.ts';
 import { certifiedInfraEtcdOf, infraEtcdOf, infraTlsFiles, createInfraCertificates } from './infra-etcd.ts';
+import { journalOf } from './journal.ts';
 import { createMesosCredentials } from './mesos-credentials.ts';
-import { awaitReady } from './service-logs.ts';
+import { awaitReady, retryUnanswered } from './service-logs.ts';
 import { addService, startService } from './services.ts';
 import type { LocalSettings } from './settings.ts';
 import { masterSessionMs, zooKeeperServices } from './zookeeper.ts';
@@ -121,8 +123,10 @@ export async function startControlPlane(cluster: LocalCluster, services: string)
 
 export async function startCalico(cluster: LocalCluster, services: string, settings: LocalSettings): Promise<void> {
   await awaitReady(cluster, 'infra-etcd', () => createCalicoDatastore(cluster.infraEtcd, 2_000).answers(), 30_000);
-  await enableInfraEtcdAuth(cluster, etcdctlOf(settings), certifiedInfraEtcdOf(cluster, 'root'));
-  await initializeCalicoDatastore(cluster);
+  // The upkeep service, which does this from then on, is not running yet.
+  prioritizeEtcd(cluster.name, journalOf(cluster.name));
+  await retryUnanswered(cluster, () => enableInfraEtcdAuth(cluster, etcdctlOf(settings), certifiedInfraEtcdOf(cluster, 'root')));
+  await retryUnanswered(cluster, () => initializeCalicoDatastore(cluster));
   await Promise.all(['upkeep', ...cluster.agents.map(({ name }) => `felix-${name}`)].map((name) => startService(services, name)));
 }
 

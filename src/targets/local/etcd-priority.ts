@@ -4,7 +4,7 @@
  * A weight counts only among siblings, so etcd must leave the cgroup that it shares with the kernels. Version 1 allows that in the cpu
  * hierarchy alone. On version 2, etcd would also leave its container's memory limit and freezer, so it stays.
  */
-import { existsSync, globSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs';
+import { globSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { regentUid } from '../../provision/owned-folder.ts';
 import { attempt } from '../../util/attempt.ts';
@@ -21,8 +21,7 @@ const confiningFile = /^(memory|freezer|pids|devices|cpuset)\./;
 /** Prioritizes the cluster's present and future etcd processes, until this process exits. */
 export function keepEtcdPrioritized(name: string, journal: Journal): void {
   const mounted = hierarchies();
-  // A host that is itself a container may refuse the writes. The daemon reports a starved member.
-  const check = (): void => void attempt(() => prioritizeEtcd(name, journal, mounted));
+  const check = (): void => prioritizeEtcd(name, journal, mounted);
   check();
   setInterval(check, checkIntervalMs);
 }
@@ -32,15 +31,18 @@ export function prioritizeEtcd(name: string, journal: Journal, mounted = hierarc
   const root = mounted.find(({ version, hasCpu }) => version === 1 && hasCpu)?.path;
   if (root === undefined) return;
   const cluster = join(root, clusterCgroup(name));
-  if (!existsSync(cluster) || readdirSync(cluster).some((file) => confiningFile.test(file))) return;
+  if (attempt(() => readdirSync(cluster))?.some((file) => confiningFile.test(file)) !== false) return;
   const pids = globSync(join(cluster, '**/cgroup.procs')).flatMap((file) => tryRead(file)?.match(/\d+/g) ?? []);
   const target = join(root, etcdCgroup(name));
   for (const pid of pids.filter(isOwnEtcd)) {
-    // After a rollback, an earlier release's `down` knows this cgroup only from the journal.
-    journal.note({ kind: 'cgroup', name: etcdCgroup(name) });
-    mkdirSync(target, { recursive: true });
-    writeFileSync(join(target, 'cpu.shares'), highWeight);
-    writeFileSync(join(target, 'cgroup.procs'), pid);
+    // The process may have exited, or a host that is itself a container may refuse. The daemon reports a starved member.
+    attempt(() => {
+      // After a rollback, an earlier release's `down` knows this cgroup only from the journal.
+      journal.note({ kind: 'cgroup', name: etcdCgroup(name) });
+      mkdirSync(target, { recursive: true });
+      writeFileSync(join(target, 'cpu.shares'), highWeight);
+      writeFileSync(join(target, 'cgroup.procs'), pid);
+    });
   }
 }
 

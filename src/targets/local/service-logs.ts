@@ -1,5 +1,6 @@
 /** Waits for a service, and explains from the logs why it did not become ready. */
 import { join } from 'node:path';
+import { EtcdError } from '../../adapters/clients/etcd-json.ts';
 import { MachineError } from '../../domain/errors.ts';
 import { isWorking, pollWhileProgressing } from '../../util/progress-wait.ts';
 import { clusterPids } from './cgroups.ts';
@@ -27,6 +28,24 @@ export function pollStartup<T>(
   const reportsBefore = countReports();
   const isProgressing = (): boolean => countReports() < reportsBefore + crashLoopReports && clusterPids(cluster.name).some(isWorking);
   return pollWhileProgressing(probe, isDone, { timeoutMs, intervalMs, isProgressing });
+}
+
+/** Runs an idempotent step of the cluster's start, and repeats it while the infra etcd is too slow to answer. */
+export async function retryUnanswered<T>(cluster: Logged, step: () => Promise<T>): Promise<T> {
+  const [outcome] = await pollStartup(
+    cluster,
+    () => Promise.allSettled([step()]),
+    ([last]) => last.status === 'fulfilled' || !isUnanswered(last.reason),
+    20_000,
+    250,
+  );
+  if (outcome.status === 'rejected') throw outcome.reason;
+  return outcome.value;
+}
+
+function isUnanswered(error: unknown): boolean {
+  if (error instanceof EtcdError) return error.refusal === null || error.isUnavailable;
+  return error instanceof Error && isUnanswered(error.cause);
 }
 
 /** @throws {MachineError} with the service's last log lines, at the deadline or as soon as the service cannot be executed */

@@ -30,6 +30,7 @@ import { mountNotebookDir } from './notebook-dir/mount.ts';
 import { runQuietly, type Phase } from '../../util/phase.ts';
 import { bridgePortChecks, checkExecutable, checkKernel, checkMachine } from './host-checks.ts';
 import { unblockReplication } from './replication-block.ts';
+import { retryUnanswered } from './service-logs.ts';
 import { addService, serviceNames, superviseServices } from './services.ts';
 import { daemonNames, masterPorts, planCluster, type ClusterLayout, type LocalSettings } from './settings.ts';
 import { addStorageServices, createStorage, refuseOtherBricks } from './storage.ts';
@@ -91,7 +92,7 @@ async function createCluster(settings: LocalSettings, phase: Phase, warn: (sente
       await startControlPlane(cluster, services);
       await startCalico(cluster, services, settings);
       await awaitControlPlane(cluster);
-      await deleteStaleRecords(cluster);
+      await retryUnanswered(cluster, () => deleteStaleRecords(cluster));
     }),
   ]);
   for (const note of arrangeNotebooks(cluster)) warn(note);

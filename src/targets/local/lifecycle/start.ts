@@ -20,7 +20,7 @@ import { clusterServices } from '../cluster-services.ts';
 import { readDescription, clusterPaths, servicesFolder, type LocalCluster } from '../description.ts';
 import { checkMachine } from '../host-checks.ts';
 import { isPortFree } from '../../../util/ports.ts';
-import { logTail, pollStartup } from '../service-logs.ts';
+import { logTail, pollStartup, retryUnanswered } from '../service-logs.ts';
 import { addService, isRunning, startService } from '../services.ts';
 import { infraEtcdOf } from '../infra-etcd.ts';
 import { mesosCredentials } from '../mesos-credentials.ts';
@@ -147,7 +147,7 @@ export async function startCluster(
   // The size can also be changed through the daemon's socket or the inspector.
   if (status.size !== settings.nodes) recordSize(name, status.size);
   progress.end();
-  const token = settings.logins === true ? null : await readToken(cluster, keyPath(name));
+  const token = settings.logins === true ? null : await retryUnanswered(cluster, () => readToken(cluster, keyPath(name)));
   for (const problem of [...(await storageProblems(cluster)), ...status.waitingFor]) warn(`warning: ${problem}`);
   return { cluster, settings: daemonSettings, status, token };
 }
