@@ -35,9 +35,10 @@ export default function measure(): Promise<readonly Row[]> {
 
 /** Starts a kernel, and resolves to a function that starts the load in it. */
 async function openNotebook({ jupyterUrl, token }: OwnCluster): Promise<StartLoad> {
-  const response = await fetch(`${jupyterUrl}/api/kernels`, { method: 'POST', headers: { authorization: `token ${token}` } });
+  const { origin } = new URL(jupyterUrl);
+  const response = await fetch(`${origin}/api/kernels`, { method: 'POST', headers: { authorization: `token ${token}` } });
   const { id } = (await response.json()) as { id: string };
-  const url = `${jupyterUrl.replace('http', 'ws')}/api/kernels/${id}/channels?token=${token}`;
+  const url = `${origin.replace('http', 'ws')}/api/kernels/${id}/channels?token=${token}`;
   const run = async (code: string): Promise<void> => assert.equal(await runCell(url, code, false, { timeoutMs: 120_000 }), '');
   await run('import os, subprocess');
   // The containers load their standby Jupyter and spare kernel meanwhile.
