@@ -27,17 +27,18 @@ export function egressFiles({ taskId, address }: Node, options: EgressOptions): 
   const names = Array.from({ length: sizes.most }, (_, k) => nameAt(clusterName, k));
   // The other containers' addresses and task ids need no entry, because the relay connects to them directly.
   const local = ['localhost', '127.0.0.1', '::1', '0.0.0.0', address, taskId, ...names, ...(isRouted ? [hostName] : [])].join(',');
-  const proxy = Object.entries({ http_proxy: relayUrl, https_proxy: relayUrl, no_proxy: local });
+  const listsIpv6 = entries.some((entry) => parseRule(entry)?.pattern.includes(':'));
+  // Scripts read the variables, so they stay even if no client needs the proxy. The image's programs look for `no_proxy=*` too.
+  const isAllRouted = hasResolver && !hasSiteProxy && !listsIpv6;
+  const proxy = Object.entries({ http_proxy: relayUrl, https_proxy: relayUrl, no_proxy: isAllRouted ? '*' : local });
   const variables = [
     ...proxy.flatMap(([name, value]) => [`${name}=${value}\n`, `${name.toUpperCase()}=${value}\n`]),
     // Make DNS lookups fail at once: no name server is reachable, but Mesos' containerizer may provide the host's resolv.conf.
     ...(isRouted ? [] : ['RES_OPTIONS=attempts:0\n']),
   ];
-  const listsIpv6 = entries.some((entry) => parseRule(entry)?.pattern.includes(':'));
-  const isDirect = entries.includes('direct') || (hasResolver && !hasSiteProxy && !listsIpv6);
   const files = {
     egress: isProxied(entries) ? 'proxy' : 'none',
-    'egress.env': isDirect ? '' : variables.join(''),
+    'egress.env': entries.includes('direct') ? '' : variables.join(''),
     'egress.json': JSON.stringify({ cluster: clusterName, entries, isRouted }),
     // install-files.sh copies this one to /etc. Nothing listens on the loopback, so a lookup there fails at once.
     ...(isRouted && { 'resolv.conf': `nameserver ${hasResolver ? gatewayAddress : '127.0.0.1'}\nsearch .\n` }),

@@ -31,7 +31,8 @@ export async function checkOtherAddressesAreClosed(cluster: DeployedCluster, cli
       servers.map((server) => server.host.sh(`for a in ${addressesOf(server).join(' ')}; do ip address ${verb} $a dev eth0; done`)),
     );
   const notBlocked = async (addresses: readonly string[]): Promise<string> =>
-    client.runCell(`import urllib.request
+    client.runCell(`import os, urllib.request
+os.environ["no_proxy"] = ""
 urllib.request.install_opener(urllib.request.build_opener(urllib.request.ProxyHandler({"http": "http://127.0.0.1:3128"})))
 for address in ${JSON.stringify(addresses)}:
     try: urllib.request.urlopen(f"http://[{address}]:9" if ":" in address else f"http://{address}:9", timeout=30)

@@ -93,7 +93,7 @@ export function egressTests(): void {
       process.kill(victim, 'SIGKILL');
       await until('access is back', async () => (await everywhere(`curl -sS ${url}`)).every((output) => output === 'outside'), 60_000);
       // On a routed cluster, only a refusal is sure to come from the proxy.
-      const refusals = (): Promise<readonly string[]> => everywhere(`curl -sS --proxy 127.0.0.1:3128 http://${address}:81/`);
+      const refusals = (): Promise<readonly string[]> => everywhere(`curl -sS --noproxy '' --proxy 127.0.0.1:3128 http://${address}:81/`);
       await until('the proxy is back', async () => (await refusals()).every((output) => /^Blocked .* is not listed/.test(output)), 60_000);
     }
   });

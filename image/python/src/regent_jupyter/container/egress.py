@@ -47,6 +47,13 @@ def is_enabled() -> bool:
     return False
 
 
+def needs_proxy() -> bool:
+    """Whether the current variables send clients to the proxy. If every destination is routed, no_proxy exempts them all."""
+    with contextlib.suppress(OSError), open(VARIABLES_FILE) as file:
+        return any(line.startswith("no_proxy=") and line != "no_proxy=*\n" for line in file)
+    return False
+
+
 def connect_directly(host: str, port: str, authority: str) -> socket.socket | None:
     """Connects without the daemon's proxy, or returns None if that proxy has to serve or refuse the request."""
     # Not every client understands networks in no_proxy, and task ids change.
@@ -55,9 +62,9 @@ def connect_directly(host: str, port: str, authority: str) -> socket.socket | No
             return socket.create_connection((host, int(port)))
         except OSError as error:
             raise RefusalError(f"502 Cannot connect to {authority}: {error.strerror}") from error
-    # Routed egress sets no variables, but a kernel that started under `none` still has them.
+    # Some clients ignore `no_proxy=*`, and a kernel that started under `none` lacks it.
     with contextlib.suppress(OSError):
-        if is_enabled() and os.path.getsize(VARIABLES_FILE) == 0:
+        if is_enabled() and not needs_proxy():
             return socket.create_connection((host, int(port)))
     return None
 

@@ -1,5 +1,5 @@
 """
 Lets SSH clients other than `ssh` reach the containers, and other hosts through the egress proxy.
 
-May import: upstream.patch.
+May import: container, upstream.patch.
 """

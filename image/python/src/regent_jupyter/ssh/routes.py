@@ -1,8 +1,9 @@
 """How a client reaches an SSH server. /etc/ssh/ssh_config.d/regent.conf makes the same decisions for `ssh`."""
 
-import os
 import socket
 import subprocess
+
+from regent_jupyter.container.egress import needs_proxy
 
 PROXY = ("127.0.0.1", 3128)
 SSH_PORT = 22
@@ -15,10 +16,7 @@ def is_container(host: str, port: int) -> bool:
 
 def is_proxied(host: str) -> bool:
     """The proxy refuses every port of the containers, so a tunnel on localhost is reached directly."""
-    try:
-        return os.path.getsize("/etc/regent/egress.env") > 0 and not is_container(host, SSH_PORT)
-    except OSError:
-        return False
+    return needs_proxy() and not is_container(host, SSH_PORT)
 
 
 def connect_through_proxy(host: str, port: int, timeout_s: float | None) -> socket.socket:

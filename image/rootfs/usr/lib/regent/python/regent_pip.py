@@ -20,7 +20,7 @@ def explain():
         configuration.load()
         set_values = {key.split(".")[-1]: value for _, values in configuration._dictionary.items() for key, value in _flat(values)}
         has_proxy = "proxy" in set_values or any(name.lower() in ("http_proxy", "https_proxy", "all_proxy") for name in os.environ)
-        if has_proxy or refusals.has_resolver(refusals.read_setting()):
+        if (has_proxy and os.environ.get("no_proxy") != "*") or refusals.has_resolver(refusals.read_setting()):
             import atexit
             import time
 
