@@ -12,7 +12,7 @@ import psutil
 import pytest
 from nbformat import v4
 
-from regent_jupyter.container import settings
+from regent_jupyter.container import refusals, settings
 from regent_jupyter.jobs import files
 from regent_jupyter.kernels.supervisor import job_runs
 from regent_jupyter.kernels.supervisor.children import Children
@@ -275,3 +275,10 @@ def test_a_secret_reaches_neither_the_reason_nor_the_log_the_result_or_the_repor
     ):
         assert "ValueError" in text
         assert "correct-horse" not in text
+
+
+def test_the_reason_names_what_egress_blocked_even_after_a_long_error(run):
+    hint = f"{refusals.BLOCKED} db.test is not listed"
+    reason = run(f"import sys; print({hint!r}, file=sys.stderr); raise OSError('x' * 999)")["reason"]
+    assert reason.startswith("cell 1: OSError: xxx")
+    assert reason[:300].endswith("x… (Blocked by Regent's egress setting: db.test is not listed)")

@@ -12,6 +12,10 @@ from .parameters import INJECTED, JobError
 # The arguments of SystemExit that give status 0, as the kernel prints them.
 CLEAN_STATUSES = ("", "0", "None", "False")
 EXIT_ADVICE = re.compile(r".*UserWarning: To exit: use 'exit'.*\n.*\n")
+# What container/refusals.py adds to a cell that fails with a network error.
+EGRESS_HINT = re.compile(r"^regent: (Blocked by Regent's egress setting: .*|egress is none|Only clients that use http_proxy[^.]*)", re.M)
+# A run's reason has 300 characters.
+MAX_ERROR_BEFORE_HINT = 150
 
 
 class CleanExit(Exception):
@@ -41,6 +45,14 @@ def describe_death(code: int | None) -> str:
         return "the kernel died"
     cause = f"exit status {code}" if code >= 0 else f"signal {-code} ({signal.strsignal(-code)})"
     return f"the kernel died with {cause}{', perhaps for lack of memory' if code == -signal.SIGKILL else ''}"
+
+
+def with_egress_hint(error: str, cell: NotebookNode) -> str:
+    """Appends what egress has blocked in this cell. Mask both arguments first, because a truncated secret is not recognized."""
+    hint = EGRESS_HINT.search("".join(output.text for output in cell.get("outputs", []) if output.get("name") == "stderr"))
+    if hint is None:
+        return error
+    return f"{error[:MAX_ERROR_BEFORE_HINT]}{'…' if len(error) > MAX_ERROR_BEFORE_HINT else ''} ({hint[1]})"
 
 
 def cell_number(notebook: NotebookNode, index: int) -> int:

@@ -28,7 +28,7 @@ from regent_jupyter.packages.jupyter import find_data
 
 from . import files
 from .client import LoggingClient
-from .ending import CleanExit, cell_number, describe_death, describe_place, with_note
+from .ending import CleanExit, cell_number, describe_death, describe_place, with_egress_hint, with_note
 from .files import Json
 from .parameters import JobError, describe, inject, is_legacy_order, resolve
 
@@ -181,6 +181,8 @@ class Execution(LoggingClient):
         # nbclient stores the widgets only if the last cell has run.
         self.set_widgets_metadata()
         result = self._masker.notebook(with_note(self.nb, self._index, note, error is not None) if note else self.nb)
+        if error and self._index is not None:
+            outcome["error"] = with_egress_hint(error, result.cells[self._index])
         self._unlogged += filter(None, [self._log_masker.flush(), note and f"\n{self._masker.text(note)}\n"])
         try:
             await self._save_through_remount(result)
