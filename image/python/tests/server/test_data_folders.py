@@ -10,11 +10,13 @@ import threading
 import pytest
 from nbformat.v4 import new_notebook
 from tornado.httpclient import HTTPClientError
+from tornado.web import HTTPError
 
 from regent_jupyter.container import data, stale_mount
 from regent_jupyter.contents import atomic
 from regent_jupyter.data import routing
 from regent_jupyter.data.manager import DataContentsManager
+from regent_jupyter.kernels.server.kernels import KernelsManager
 from regent_jupyter.logins import identity
 from regent_jupyter.logins.guard import Guard
 
@@ -126,3 +128,12 @@ def test_a_dead_data_mount_is_not_taken_for_the_share(monkeypatch, path, is_stal
     monkeypatch.setattr(stale_mount, "_last_paths", {mount.id: path for mount in stale_mount.mounts()})
     monkeypatch.setattr(os, "fstatvfs", fail)
     assert (stale_mount.stale_target("/proc/self/cwd", []) is not None) == is_stale
+
+
+@pytest.mark.parametrize("path", PATHS)
+async def test_a_kernel_is_refused_with_the_reason_while_its_folder_is_unavailable(folder, jp_root_dir, path):
+    kernels = KernelsManager(root_dir=str(jp_root_dir))
+    assert kernels.cwd_for_path(path) == str(folder)
+    report("does not respond")
+    with pytest.raises(HTTPError, match='"/srv/sets" does not respond'):
+        await kernels.start_kernel(path=path)

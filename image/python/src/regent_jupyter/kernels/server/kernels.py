@@ -9,6 +9,7 @@ from typing import Any, override
 from jupyter_client.ioloop.restarter import AsyncIOLoopKernelRestarter
 from jupyter_server.prometheus.metrics import KERNEL_CURRENTLY_RUNNING_TOTAL
 from jupyter_server.services.kernels.kernelmanager import AsyncMappingKernelManager, ServerKernelManager
+from tornado.web import HTTPError
 from traitlets import default
 
 from regent_jupyter.container import data
@@ -141,7 +142,13 @@ class KernelsManager(AsyncMappingKernelManager):
 
     @override
     def cwd_for_path(self, path: str, **options: Any) -> str:
-        return data.locate(self.root_dir, path) or super().cwd_for_path(path, **options)
+        if (cwd := data.locate(self.root_dir, path)) is None:
+            return super().cwd_for_path(path, **options)
+        # The kernel would hang or die there. In any other folder, its relative paths would name the wrong files.
+        for folder in data.folders():
+            if folder.outage and data.is_within(cwd, folder.mount):
+                raise HTTPError(500, f'Cannot start a kernel: the data folder "{folder.given}" {folder.outage}')
+        return cwd
 
     @override
     def start_watching_activity(self, kernel_id: str) -> None:
