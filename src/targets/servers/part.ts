@@ -81,7 +81,7 @@ export interface Resources {
 }
 
 /** The hooks that the workstation calls by name. */
-export type Hook = 'changeMembers' | 'configure' | 'followMembers';
+export type Hook = 'check' | 'changeMembers' | 'configure' | 'followMembers';
 
 /** Every hook may be interrupted and runs again on each deploy, so it observes before it acts. */
 export interface Part {
@@ -96,6 +96,8 @@ export interface Part {
   readonly workerSecrets?: (host: Host, secrets: Secrets) => Secrets;
   /** The part's files and units. Must have no side effects, and return the same result for the same deployment. */
   readonly resources: (context: PartContext) => Resources;
+  /** Runs on each host as soon as it has Regent's program, before any service changes. Throws if the part cannot work there. */
+  readonly check?: (context: HookContext) => Promise<void>;
   /** Runs on one established host before the part is applied anywhere, and only while a running cluster changes its hosts. */
   readonly changeMembers?: (context: HookContext) => Promise<void>;
   /** Runs on each host, after the part's files are written and before its units start. */

@@ -42,6 +42,10 @@ export const dataFolders: Part = {
     return { units: [{ name: unitName(name, 'data'), text }] };
   },
 
+  async check({ deployment, paths }) {
+    await chooseDataFolders(settingsOf(deployment), recordedFolders(dataHomeOf(paths)));
+  },
+
   async prepare({ deployment, paths, report }) {
     const home = dataHomeOf(paths);
     const folders = await chooseDataFolders(settingsOf(deployment), recordedFolders(home));

@@ -3,6 +3,7 @@ import { hasCode } from '../../../api/errors.ts';
 import { MachineError, errorMessageOf } from '../../../domain/errors.ts';
 import { imageArtifactPath, imageOnHosts } from '../artifact-paths.ts';
 import type { Package } from '../part.ts';
+import { deploymentAt } from '../plan/plan.ts';
 import type { Target } from '../plan/target.ts';
 import { inParallel, type Artifact, type Server } from '../server.ts';
 import type { Session } from './session.ts';
@@ -34,6 +35,7 @@ export async function supply(session: Session): Promise<void> {
     }
     for (const artifact of program) await transfer(artifact, server);
   });
+  await checkParts(session);
 
   const holderOf = ({ path }: Artifact): Server | undefined => supplies.find(({ facts }) => facts.artifacts.includes(path))?.server;
   const unbuilt = session.plan.target.artifacts.filter((artifact) => artifact.pack === null && holderOf(artifact) === undefined);
@@ -49,6 +51,19 @@ export async function supply(session: Session): Promise<void> {
         await transfer(result, server, builder);
     }
     if (engines.length > 0) await server.installPackages(engines);
+  });
+}
+
+/** Runs the checks that the preflight cannot, because they need Regent's program on the host. */
+async function checkParts(session: Session): Promise<void> {
+  const { plan, record } = session;
+  const { parts, paths } = session.environment;
+  const deployment = deploymentAt(plan, session.stage(plan.stages.length - 1));
+  await inParallel(deployment.hosts, async (host) => {
+    for (const { name } of parts.filter((part) => part.check !== undefined && part.runsOn({ deployment, host, paths }))) {
+      await session.serverOf(host).call('open', { ...record, deployment, self: host.index }, {});
+      await session.serverOf(host).call('runHook', name, 'check');
+    }
   });
 }
 

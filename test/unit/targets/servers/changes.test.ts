@@ -24,6 +24,12 @@ test('a declined plan names the restarts, and changes nothing', async () => {
   assert.deepEqual(site.log, []);
 });
 
+test("a setting that the last host's check refuses changes no host", async () => {
+  using site = await deployedSite();
+  await assert.rejects(site.deploy(all, { values: { store: 'new', 'refused-by': 'host3' } }), /the setting is refused/);
+  assert.deepEqual(site.log, []);
+});
+
 test('a deploy repairs edited files, modes, and stopped or disabled units', async () => {
   using site = await deployedSite();
   const config = (number: number): string => join(site.server(number).paths.config, 'store.service.conf');

@@ -156,6 +156,9 @@ export class SimulatedSite implements Disposable {
       name: 'network',
       runsOn: () => true,
       needs: () => ({ prerequisites: [{ anyOf: ['mesos'], message: 'Mesos is not installed', fix: 'Set mesos-package.' }] }),
+      check: async ({ deployment, host }) => {
+        if (deployment.values['refused-by'] === host.name) throw new RegentError('REGENT_USAGE', 'the setting is refused');
+      },
       resources: ({ deployment, paths }) => {
         const path = join(paths.config, 'network.service.conf');
         const unit = { name: 'network.service', text: `# ${deployment.version}\n${wanted}`, reloadOn: [path] };
