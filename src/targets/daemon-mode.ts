@@ -4,7 +4,7 @@ import { egress } from '../daemon/features/egress.ts';
 import { notifications } from '../daemon/features/notifications.ts';
 import { loginKeyDelivery } from '../daemon/features/login-key-delivery.ts';
 import { statusReport } from '../daemon/features/status-report.ts';
-import type { GivenSettings } from '../daemon/settings.ts';
+import type { DaemonSettings, GivenSettings } from '../daemon/settings.ts';
 import { configPath, loginKeyPath } from './local/access/cluster-files.ts';
 import { refuseData, refuseNotebookDir } from '../domain/settings/topics/notebooks.ts';
 import { isDaemonConfig } from './servers/access/selection.ts';
@@ -30,10 +30,15 @@ async function localMode(settings: GivenSettings): Promise<DaemonMode> {
   const { verification } = await import('./verify/feature.ts');
   const { savedSize } = await import('./local/saved-size.ts');
   const { localReplicas } = await import('./local/replicas.ts');
+  const { neighbourListeners } = await import('./local/neighbour-ports.ts');
   const features = [
     reportsLocal(true),
     verification,
-    egressOn(() => ['localhost']),
+    egress(
+      () => ['localhost'],
+      closedNetworks(),
+      () => neighbourListeners(settings.name),
+    ),
     savedSize,
     statusReport(localReplicas),
     notifications(),
@@ -52,7 +57,7 @@ async function serversMode(settings: GivenSettings): Promise<DaemonMode> {
     reportsLocal(false),
     deployedHosts,
     loginKeyDelivery(gatewayLoginKey(hostPaths(settings.name)), gatewayFileMode),
-    egressOn(() => deployedHostNames(settings.name), deployedNetworks(settings.name)),
+    egress(() => deployedHostNames(settings.name), closedNetworks(deployedNetworks(settings.name))),
     // This probe surveys every control host, so it runs less often.
     statusReport(deployedReplicas, 30_000),
     notifications(() => surveyDeployed(settings.name)),
@@ -75,7 +80,7 @@ async function externalMode(settings: GivenSettings, isEgressGiven: boolean): Pr
     features: [
       reportsLocal(false),
       verification,
-      egressOn(() => []),
+      egress(() => [], closedNetworks()),
       statusReport(() => Promise.resolve(null)),
       notifications(),
       ...(await upkeepFeatures()),
@@ -83,10 +88,10 @@ async function externalMode(settings: GivenSettings, isEgressGiven: boolean): Pr
   };
 }
 
-const egressOn = (routers: () => readonly string[], readDeployed?: () => Promise<readonly string[]>): Feature =>
-  egress(routers, async (settings) =>
-    (await import('../daemon/features/closed-networks.ts')).closedNetworks(settings, await readDeployed?.()),
-  );
+const closedNetworks =
+  (readDeployed?: () => Promise<readonly string[]>) =>
+  async (settings: DaemonSettings): Promise<readonly string[]> =>
+    (await import('../daemon/features/closed-networks.ts')).closedNetworks(settings, await readDeployed?.());
 
 const reportsLocal =
   (isLocal: boolean): Feature =>

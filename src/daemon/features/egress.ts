@@ -13,7 +13,7 @@ import { egressInEffect, type DaemonSettings } from '../settings.ts';
 import { storedNodesReader, type StoredNode } from '../stored-nodes.ts';
 import { onSnapshot } from '../cluster-logic.ts';
 import { laggingHosts, publishPolicy } from '../../adapters/egress/channel.ts';
-import { withoutOwnPorts } from '../../domain/settings/host-ports.ts';
+import { withoutOwnPorts, type Listeners } from '../../domain/settings/host-ports.ts';
 import { poll } from '../../util/wait.ts';
 
 const checkEveryMs = 1_000;
@@ -28,8 +28,13 @@ const keyOf = (nodes: readonly Node[]): string => nodes.map(nodeKey).toSorted().
 /**
  * @param routers the names of the hosts that route egress
  * @param readClosed the addresses and networks of the hosts, the control plane and the containers
+ * @param neighbours where the host's other clusters listen
  */
-export function egress(routers: () => readonly string[], readClosed: (settings: DaemonSettings) => Promise<readonly string[]>): Feature {
+export function egress(
+  routers: () => readonly string[],
+  readClosed: (settings: DaemonSettings) => Promise<readonly string[]>,
+  neighbours: () => readonly Listeners[] = () => [],
+): Feature {
   return ({ settings, actor, store, authority, shell, nodes, openCalico, emit, afterApply, onStop }) => {
     const entries = (): readonly string[] => egressInEffect(settings, actor.getSnapshot().context.orders);
     let readStored: ReturnType<typeof storedNodesReader> | undefined;
@@ -48,7 +53,7 @@ export function egress(routers: () => readonly string[], readClosed: (settings: 
       readNodes,
       async publish(policy) {
         if (channel !== null)
-          await publishPolicy(channel, settings.name, { ...policy, entries: withoutOwnPorts(policy.entries, settings) });
+          await publishPolicy(channel, settings.name, { ...policy, entries: withoutOwnPorts(policy.entries, settings, ...neighbours()) });
       },
       readClosed: () => readClosed(settings),
       privateKeys: () => authority.daemonKeys.map(({ privateKey }) => privateKey),

@@ -5,7 +5,7 @@ import { UsageError } from '../errors.ts';
 import { metricsPorts } from '../monitoring/metrics-ports.ts';
 import type { Settings } from './table.ts';
 
-type Listeners = Pick<Settings, 'listen' | 'inspect' | 'apiListen' | 'metrics' | 'standbys'>;
+export type Listeners = Pick<Settings, 'listen' | 'inspect' | 'apiListen' | 'metrics' | 'standbys'>;
 
 const range = (first: number, last: number): readonly number[] => Array.from({ length: last - first + 1 }, (_, k) => first + k);
 const portOf = (address = ''): number => Number(/\d+$/.exec(address)?.[0]);
@@ -30,8 +30,8 @@ function ownerOf(port: number, { listen, inspect, apiListen, metrics, standbys }
 }
 
 /** Drops the entries for Regent's own ports. `up` may pick such a port after the entries were checked. */
-export const withoutOwnPorts = (entries: readonly string[], listeners: Listeners): readonly string[] =>
-  entries.filter((entry) => hostPortsOf([entry]).every((port) => ownerOf(port, listeners) === undefined));
+export const withoutOwnPorts = (entries: readonly string[], ...clusters: readonly Listeners[]): readonly string[] =>
+  entries.filter((entry) => hostPortsOf([entry]).every((port) => clusters.every((each) => ownerOf(port, each) === undefined)));
 
 /** @throws {UsageError} if `egress` names one of Regent's own ports, or a host port with `egress-mode: proxy` */
 export function requireOpenableHostPorts(settings: Listeners & Pick<Settings, 'egress' | 'egressMode'>): void {

@@ -67,7 +67,7 @@ export function preserveSettings(folders: Folders, cluster: Layout): void {
 }
 
 /** The effective settings that `up` gave the daemon; `null` if there are none. */
-export function readDaemonConfig({ run }: Folders): SettingValues | null {
+export function readDaemonConfig({ run }: Pick<Folders, 'run'>): SettingValues | null {
   const document = attempt(() => parse(readFileSync(join(run, 'regent.yaml'), 'utf8')) as Record<string, unknown>);
   return document && Object.fromEntries(Object.entries(document).map(([flag, value]) => [flag, String(value)]));
 }

@@ -11,6 +11,7 @@ import { recordPendingChange, saveSettings, settlePendingChange, type SettingsUp
 import { clusterPaths, type LocalCluster } from '../description.ts';
 import { saveImageArchive, savedArchivePath } from '../image-archives.ts';
 import { addImage } from '../images.ts';
+import { refuseNeighbourPorts } from '../neighbour-ports.ts';
 import { readSavedSettings, type SavedSettings, type SettingValues } from '../saved-settings.ts';
 import { readUpgradeRecord } from '../upgrade/record.ts';
 import { requireSameVersion } from '../versions/running.ts';
@@ -62,6 +63,7 @@ export async function localRequest({ name, api }: Cluster, options: Options, out
     ...(readsImage && { image: isSameImage ? cluster.image : newImageTag(cluster, merged, imageInputs, saved) }),
     ...changeOf({ ...settings, mem: settings.mem ?? defaultMib }, isNamed),
   };
+  if (isNamed('egress')) refuseNeighbourPorts(name, settings.egress);
   if (isNamed('data')) requireSameVersion(name);
   const shown = recordedFolders(clusterPaths(name));
   // The image's files must not be in a data folder either.

@@ -18,6 +18,7 @@ import { isCommandInCopy } from '../../../provision/versions/manifest.ts';
 import { readRequirements } from '../../../provision/image/requirements-file.ts';
 import { readConfig } from '../access/cluster-files.ts';
 import { refuseNamedFiles } from '../../host-folders/named-files.ts';
+import { refuseNeighbourPorts } from '../neighbour-ports.ts';
 import { restoreRecordPath } from '../restore/record.ts';
 import { shareCacheOf } from '../settings.ts';
 import { howToChange, mergeSettings, type MergedSettings } from './merge-settings.ts';
@@ -56,6 +57,8 @@ export function planStart(options: Readonly<Record<string, unknown>>, output: Ou
   if (merged.settings.notebookDir !== undefined) refuseNamedFiles(merged.settings.notebookDir, merged.settings, options['config']);
   if (cluster !== null)
     requireOpenableHostPorts({ ...merged.settings, egressMode: merged.settings.egressMode ?? cluster.egressMode ?? 'proxy' });
+  // A saved entry must not keep the cluster from starting. The daemon leaves its port closed.
+  if (!('egress' in merged.inherited)) refuseNeighbourPorts(name, merged.settings.egress);
   const warn = (message: string): void => output.err(`regent: ${message}\n`);
   const runningImage = config?.['image'] ?? null;
   const previousRequirements = saved.imageInputs['requirements'];

@@ -52,6 +52,7 @@ test("Regent's own ports cannot be named, and a proxy-only cluster has no host p
     const settings = settingsOf({ ...listeners, egress: `host.regent.internal:${port},db.test:${port}` });
     assert.throws(() => requireOpenableHostPorts(settings), /is a port of Regent's/);
     assert.deepEqual(withoutOwnPorts(settings.egress, settings), [`db.test:${port}`]);
+    assert.deepEqual(withoutOwnPorts(settings.egress, settingsOf({}), settings), [`db.test:${port}`]);
   }
   const egress = 'host.regent.internal:5432';
   requireOpenableHostPorts(settingsOf({ egress }));
