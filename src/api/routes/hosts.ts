@@ -15,6 +15,7 @@ const report = s.object<HostReport>({
   isDaemonActive: s.boolean(),
   brick: s.nullable(s.object({ isOnline: s.boolean(), pendingHeals: s.integer('Entries that other replicas lack') })),
   freeMib: s.integer(),
+  data: s.optional(s.array(s.string('A data folder, with :rw if it is writable'))),
   dataProblems: s.optional(s.array(s.string('Why a data folder is unavailable'))),
   underReplicatedFiles: s.optional(s.array(s.string('A file that is open for writing, while some open file lacks a replica'))),
   hasOutdatedMount: s.optional(s.boolean()),

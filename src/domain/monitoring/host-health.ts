@@ -20,6 +20,8 @@ export interface HostReport {
   readonly freeMib: number;
   /** A sentence for each data folder that is unavailable. Releases up to 0.5.0 omit it. */
   readonly dataProblems?: readonly string[] | undefined;
+  /** The entries of the setting `data`. */
+  readonly data?: readonly string[] | undefined;
   /** Present if the writes to an open file skip a replica. Lists some of the files that are open for writing. */
   readonly underReplicatedFiles?: readonly string[];
   /** Present if an earlier release mounted the share, whose client does not prevent stale reads. */

@@ -57,5 +57,9 @@ export function dataProblems(home: DataHome): readonly string[] {
   });
 }
 
+/** Returns the recorded folders as the setting lists them. */
+export const recordedEntries = (home: DataHome): readonly string[] =>
+  recordedFolders(home).map(({ given, isWritable }) => (isWritable ? `${given}:rw` : given));
+
 export const describeFolder = ({ given, isWritable, account }: DataFolder): string =>
   `${given} (${isWritable ? `writable as ${account}; deletions are permanent` : `read-only, as ${account}`})`;

@@ -23,6 +23,7 @@ export function createReporter(api: ApiClient): (status: ClusterStatus) => Promi
       ...report,
       ...(deployed !== undefined && { versions: { version: deployed, commandVersion: commandVersion() } }),
       deployment,
+      data: [...new Set(deployment.hosts.flatMap((host) => host.report?.data ?? []))],
       problems: deploymentProblems(deployment, status.containers),
     };
   };

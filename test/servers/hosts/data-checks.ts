@@ -32,6 +32,7 @@ export async function checkDataFolders(cluster: DeployedCluster, client: Jupyter
     (await cluster.attempt('status')).stdout.includes('on host3, the data folder "/srv/datasets"');
   await until('status names the folder', isNamed, 30_000, 500);
   await host.sh('mv /srv/moved /srv/datasets');
+  assert.match(await cluster.run('status'), /^Data +\/srv\/datasets, \/srv\/results:rw$/m);
   await site.onAll('sync --file-system /srv');
 }
 

@@ -3,13 +3,14 @@ import { createDockerEngine } from '../../../adapters/docker/engine.ts';
 import { labUrlOfConfig } from '../../../daemon/lab-url.ts';
 import { RegentError } from '../../../domain/errors.ts';
 import { createEtcdJsonClient } from '../../../adapters/clients/etcd-json.ts';
-import { servicesFolder, type LocalCluster } from '../description.ts';
+import { clusterPaths, servicesFolder, type LocalCluster } from '../description.ts';
 import { partStates } from '../part-states.ts';
 import { daemonServices, serviceNames, servicePid } from '../services.ts';
 import { storageProblems } from '../storage-health.ts';
 import { readClusterFiles, socketPath } from './cluster-files.ts';
 import type { Problem, StatusReport } from '../../status/report.ts';
 import { hint } from '../../../domain/hint.ts';
+import { recordedEntries } from '../../../provision/data-folders/folder.ts';
 import { daysSince, oldAfterDays } from '../../../provision/image/age.ts';
 import { commandVersion } from '../../../provision/versions/manifest.ts';
 import { readUpgradeRecord } from '../upgrade/record.ts';
@@ -43,6 +44,7 @@ export async function localStatus(name: string): Promise<StatusReport> {
     zookeeper,
     imageMade,
     versions: { version: runningVersion(name), commandVersion: commandVersion(), upgradingTo: readUpgradeRecord(name)?.to },
+    data: recordedEntries(clusterPaths(name)),
     problems: [
       ...problemsOf(processes, { path: cluster.stateDir, freeMib: freeMibAt(cluster.stateDir) }, imageMade),
       ...(isDockerUp ? [] : [{ message: 'the Docker engine does not answer', fix: 'Check `./regent logs dockerd`.' }]),

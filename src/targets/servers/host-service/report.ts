@@ -19,7 +19,7 @@ import { glusterLayout, usesGluster } from '../parts/gluster/layout.ts';
 import { underReplicatedFiles } from '../parts/gluster/open-files.ts';
 import { unitStates } from './units.ts';
 import { freeMibAt } from '../../../util/files.ts';
-import { dataProblems } from '../../../provision/data-folders/folder.ts';
+import { dataProblems, recordedEntries } from '../../../provision/data-folders/folder.ts';
 import { dataHomeOf } from '../parts/data-folders.ts';
 import { command } from '../../../util/process.ts';
 
@@ -63,6 +63,7 @@ export async function reportHost(placement: Placement): Promise<HostReport> {
     brick,
     ...mount,
     freeMib: freeMibAt(paths.data),
+    data: recordedEntries(dataHomeOf(paths)),
     dataProblems: dataProblems(dataHomeOf(paths)),
   };
 }

@@ -1,8 +1,13 @@
 /** Data folders on a running cluster, with either containerizer. */
 import assert from 'node:assert/strict';
-import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
+import { randomUUID } from 'node:crypto';
+import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { buffer } from 'node:stream/consumers';
 import { after, before, test } from 'node:test';
+import { BackupRepository } from '../../../../src/adapters/backup/repository.ts';
+import { relocateSettings } from '../../../../src/targets/backup/restore-job.ts';
+import type { Output } from '../../../../src/util/output.ts';
 import { command } from '../../../../src/util/process.ts';
 import { openBrowser } from '../../../browser/visitor.ts';
 import { JupyterClient } from '../../../servers/hosts/site/jupyter-client.ts';
@@ -10,7 +15,7 @@ import { until } from '../../../support/deadline.ts';
 import { slowTest } from '../../../support/extent.ts';
 import { mountHanging } from '../../../support/hanging-mount.ts';
 import { follower, inside, leader, usesMesosContainerizer } from '../../attacks/shells.ts';
-import { healthy, listen, regent, tryRegent } from '../test-cluster.ts';
+import { healthy, listen, regent, scratch, tryRegent } from '../test-cluster.ts';
 
 const owner = 41234;
 let top = '';
@@ -84,6 +89,34 @@ export function dataFolderTests(): void {
     await assert.rejects(jupyter.save(encodeURI(`Data folders${top}/data sets/a.csv`), 'x'), /403/);
     const file = join(top, 'results/sales.csv');
     assert.deepEqual([readFileSync(file, 'utf8'), statSync(file).uid, readdirSync(join(top, 'results'))], ['3,4\n', owner, ['sales.csv']]);
+  });
+
+  test('status lists the folders', async () => {
+    assert.ok((await regent('status')).includes(`\nData      ${top}/data sets, ${top}/results:rw\n`));
+  });
+
+  slowTest('a backup has a link to a folder but none of its files, and a restore names the setting that it omits', async (t) => {
+    const access = { location: join(scratch, 'data-backups'), password: randomUUID(), variables: {} };
+    const content = randomUUID();
+    const container = await follower();
+    t.after(() => inside(container, `rm ${top}/results/unsaved /shared/notebooks/linked`));
+    assert.equal(
+      (await inside(container, `cd /shared/notebooks && ln -s ${top}/results linked && echo ${content} >linked/unsaved`)).status,
+      0,
+    );
+    writeFileSync(join(scratch, 'data-password'), access.password, { mode: 0o600 });
+    const options = ['--repository', access.location, '--password-file', join(scratch, 'data-password')];
+    await regent('backup', ...options);
+
+    const repository = new BackupRepository(access, t.signal);
+    const backup = (await repository.list())[0] ?? assert.fail('no backup');
+    const manifest = await repository.readManifest(backup);
+    const archive = await buffer(repository.readArchive(backup, manifest));
+    assert.deepEqual([archive.includes(`${top}/results`), archive.includes(content)], [true, false]);
+    const warnings: string[] = [];
+    const output = { err: (text: string): void => void warnings.push(text) } as Output;
+    assert.equal(relocateSettings({ manifest, access }, scratch, output).values['data'], undefined);
+    assert.ok(warnings.join().includes(`data is not restored. It was "${top}/data sets,${top}/results:rw"`), warnings.join());
   });
 
   slowTest('JupyterLab browses a folder, and says that a deletion is permanent', async () => {
