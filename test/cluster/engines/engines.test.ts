@@ -8,6 +8,7 @@ import { networkAttacks } from '../attacks/network.ts';
 import { fileTests } from '../rig/lifecycle/files.ts';
 import { firstOptions } from '../rig/lifecycle/options.ts';
 import { dataFolderTests } from '../rig/operations/data-folders.ts';
+import { databaseTests } from '../rig/operations/databases.ts';
 import { kernelTests } from '../rig/operations/kernels.ts';
 import { beforeEachStart, regent, removeCluster, topic, tryRegent } from '../rig/test-cluster.ts';
 import { engineLogs, startEngines, stopEngines } from './named-engines.ts';
@@ -42,6 +43,7 @@ describe('engines', () => {
   topic('attacks over the network', options, networkAttacks);
   topic('kernels', options, kernelTests);
   topic('shared storage', options, fileTests);
+  topic('databases', options, databaseTests);
   topic('data folders', options, dataFolderTests);
   topic('notebook folder', [...options, ...ownFolderOptions], ownFolderTests);
 });

@@ -1,20 +1,21 @@
 /** Starts the Mesos and the Calico that the environment names for the test cluster, as docs/real-engines.md tells a user to. */
 import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
-import { closeSync, globSync, mkdtempSync, openSync, symlinkSync, writeFileSync } from 'node:fs';
-import { join, resolve } from 'node:path';
+import { closeSync, globSync, mkdtempSync, openSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { tryRead } from '../../../src/util/files.ts';
 import { command } from '../../../src/util/process.ts';
 import { until } from '../../support/deadline.ts';
 import { main, name, scratch } from '../rig/test-cluster.ts';
-import { find, mesosCommands, type Infrastructure } from './mesos-commands.ts';
+import { linkCalico } from './link-calico.ts';
+import { mesosCommands, type Infrastructure } from './mesos-commands.ts';
 
 const { REGENT_TEST_MESOS: mesosFolder, REGENT_TEST_CALICO: calicoFolder } = process.env;
 const running: ChildProcess[] = [];
 
 /** Returns the options of `up`. An engine whose variable is not set stays embedded. */
 export async function startEngines(upOptions: readonly string[]): Promise<readonly string[]> {
-  const calico = calicoFolder === undefined ? [] : ['--calico-bin', linkCalico(calicoFolder)];
+  const calico = calicoFolder === undefined ? [] : ['--calico-bin', linkCalico(calicoFolder, scratch)];
   // `rig up` makes the mounts, so the `up` that follows cannot choose others.
   const mounts = upOptions.flatMap((flag, k) => (['--share-cache', '--notebook-dir'].includes(flag) ? upOptions.slice(k, k + 2) : []));
   return [...calico, ...(mesosFolder === undefined ? [] : await startMesos(mesosFolder, [...calico, ...mounts]))];
@@ -23,13 +24,6 @@ export async function startEngines(upOptions: readonly string[]): Promise<readon
 /** `down` does not stop the master. */
 export async function stopEngines(): Promise<void> {
   for (const child of running.splice(0)) if (child.kill('SIGKILL')) await once(child, 'exit');
-}
-
-function linkCalico(folder: string): string {
-  const links = mkdtempSync(join(scratch, 'calico-'));
-  for (const plugin of ['calico', 'calico-ipam']) symlinkSync(resolve(folder, find(folder, '{,bin/,bin/cni/}calico')), join(links, plugin));
-  symlinkSync(resolve(folder, find(folder, '{,bin/}calico-felix')), join(links, 'calico-felix'));
-  return links;
 }
 
 async function startMesos(folder: string, options: readonly string[]): Promise<readonly string[]> {

@@ -22,10 +22,12 @@ import { installationRoot } from '../../../../src/util/installation.ts';
 import { isAlive, Namespace, type PipedProcess } from '../../../servers/hosts/site/namespace.ts';
 import { until } from '../../../support/deadline.ts';
 import { deploymentOf, hostOf } from '../../../unit/targets/servers/engine-fixtures.ts';
+import { linkCalico } from '../../engines/link-calico.ts';
 import { embeddedBin, etcdProgram } from '../../rig/felix/agents.ts';
 
 export type Layout = 'a local cluster' | 'a server';
 
+const calicoFolder = process.env['REGENT_TEST_CALICO'];
 const etcdUrl = 'http://10.230.0.1:2379';
 const pool = '10.231.1.0/24';
 const peer = join(import.meta.dirname, 'peer.py');
@@ -201,7 +203,7 @@ export class EgressNetwork implements AsyncDisposable {
     const node: CalicoNode = {
       name: 'host1',
       address: isServer ? '10.230.0.1' : '10.230.0.2',
-      binDir: process.env['REGENT_TEST_CALICO'] ?? embeddedBin,
+      binDir: calicoFolder === undefined ? embeddedBin : linkCalico(calicoFolder, this.#folder),
       runDir: this.#folder,
       network: 'lab',
       pool,

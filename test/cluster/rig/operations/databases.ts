@@ -1,6 +1,8 @@
 /** Notebooks read real database servers, with clients that know nothing of a proxy. */
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
+import { planStart } from '../../../../src/targets/local/lifecycle/start-plan.ts';
+import type { Output } from '../../../../src/util/output.ts';
 import { command } from '../../../../src/util/process.ts';
 import { singleQuote } from '../../../../src/util/shell.ts';
 import { JupyterClient } from '../../../servers/hosts/site/jupyter-client.ts';
@@ -69,8 +71,10 @@ print(pyarrow.parquet.read_table("shop/sales.parquet", filesystem=s3).to_pandas(
   });
   after(() => cleanup.disposeAsync());
 
-  test("the gateway's port cannot be opened", async () => {
-    const { exitCode, stderr } = await tryRegent('apply', '--egress', listen.replace('127.0.0.1', host));
+  test("the gateway's port cannot be opened, not even by another cluster", async () => {
+    const entry = listen.replace('127.0.0.1', host);
+    assert.throws(() => planStart({ name: `${name}-other`, egress: entry }, { quiet: true } as Output), /is a port of Regent's gateway/);
+    const { exitCode, stderr } = await tryRegent('apply', '--egress', entry);
     assert.equal(exitCode, 2);
     assert.match(stderr, /is a port of Regent's gateway/);
   });
@@ -78,6 +82,16 @@ print(pyarrow.parquet.read_table("shop/sales.parquet", filesystem=s3).to_pandas(
   test('a kernel that started under none reads PostgreSQL, MariaDB and Parquet on S3 once they are listed', async () => {
     await regent('apply', '--egress', `${host}:${port},${server.address}:3306,${server.address}:9000`);
     assert.equal(await jupyter.runInKernel(kernel, prelude + connect() + read), salesRows.repeat(3));
+  });
+
+  test('a script can use http_proxy, although curl, urllib, requests and ssh connect directly', async () => {
+    const url = `http://${server.address}:9000/`;
+    const curl = `curl -sS -o /dev/null -w '%{remote_port} %{http_code}\\n' ${url}`;
+    assert.match(await shell(`${curl}; ${curl} --noproxy '' --proxy "$http_proxy"`), /^9000 (4\d\d)\n3128 \1$/);
+    const code = `import requests, urllib.request
+print(urllib.request.proxy_bypass("${server.address}"), requests.utils.get_environ_proxies("${url}"))`;
+    assert.equal(await shell(`python -c ${singleQuote(code)}`), 'True {}');
+    assert.doesNotMatch(await shell(`ssh -G ${server.address}`), /^proxycommand /m);
   });
 
   test('a cell that connects to an unlisted port fails with the reason', async () => {
@@ -110,6 +124,10 @@ print(pyarrow.parquet.read_table("shop/sales.parquet", filesystem=s3).to_pandas(
     t.after(() => regent('jobs remove', 'sales'));
     await regent('jobs run', 'sales', '--wait');
     assert.equal(await jupyter.read('sales.txt'), salesRows.repeat(3));
+
+    await shell(writeNotebook('sales.ipynb', `import socket; socket.create_connection(("${server.address}", 82))`));
+    const { stdout, stderr } = await tryRegent('jobs run', 'sales', '--wait');
+    assert.match(stdout + stderr, /Connection refused \(Blocked by Regent's egress setting: \S+:82 is not listed\)/);
   });
 
   test("removing an entry closes its connection on the server's side too", async () => {
