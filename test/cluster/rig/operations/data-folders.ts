@@ -15,11 +15,11 @@ import { until } from '../../../support/deadline.ts';
 import { slowTest } from '../../../support/extent.ts';
 import { mountHanging } from '../../../support/hanging-mount.ts';
 import { follower, inside, leader, usesMesosContainerizer } from '../../attacks/shells.ts';
-import { healthy, listen, regent, scratch, tryRegent } from '../test-cluster.ts';
+import { healthy, regent, scratch, tryRegent } from '../test-cluster.ts';
 
 const owner = 41234;
 let top = '';
-const jupyterUrl = async (path = ''): Promise<string> => `http://${listen}/${path}?token=${await regent('token')}`;
+const jupyterUrl = (): Promise<string> => regent('token', '--url');
 const applyFolders = (...more: readonly string[]): Promise<string> =>
   regent('apply', '--data', `${top}/data sets`, '--data', `${top}/results:rw`, ...more);
 
@@ -122,7 +122,7 @@ export function dataFolderTests(): void {
   slowTest('JupyterLab browses a folder, and says that a deletion is permanent', async () => {
     await using browser = await openBrowser();
     const page = await browser.newPage({ viewport: { width: 1100, height: 420 } });
-    await page.goto(await jupyterUrl('lab'));
+    await page.goto(await jupyterUrl());
     const entry = (name: string) => page.locator('.jp-DirListing-itemText').getByText(name, { exact: true });
     for (const name of `Data folders${top}/results`.split('/')) await entry(name).dblclick({ timeout: 60_000 });
     await entry('sales.csv').click();

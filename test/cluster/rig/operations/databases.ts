@@ -64,7 +64,7 @@ print(pyarrow.parquet.read_table("shop/sales.parquet", filesystem=s3).to_pandas(
     await install([...(await clientWheels('postgres')), ...(await clientWheels('mariadb-and-s3'))]);
     const toParquet = `import pandas; print(pandas.DataFrame(${salesRows.trim()}, columns=["item", "amount"]).to_parquet().hex())`;
     await server.startS3('analyst', postgres.password, Buffer.from(await shell(`python -c ${singleQuote(toParquet)}`), 'hex'));
-    jupyter = cleanup.use(await JupyterClient.open(process.pid, `http://${listen}/?token=${await regent('token')}`, { slowdown: 8 }));
+    jupyter = cleanup.use(await JupyterClient.open(process.pid, await regent('token', '--url'), { slowdown: 8 }));
     kernel = await jupyter.startKernel();
     cleanup.defer(async () => void (await regent('apply', '--unset', 'egress')));
     cleanup.defer(() => jupyter.stopKernel(kernel).catch(() => undefined));

@@ -41,7 +41,7 @@ export class JupyterClient implements AsyncDisposable {
     this.#forwarder = spawn('nsenter', [`--target=${pid}`, '--net', ...forward], { stdio: ['pipe', 'pipe', 'inherit'] });
   }
 
-  /** Connects from the network namespace of process `pid`. The URL includes the token. */
+  /** Connects from the network namespace of process `pid`. The URL includes the token, and its folder is the base URL. */
   static async open(pid: number, url: string, options: ClientOptions = {}): Promise<JupyterClient> {
     const client = new JupyterClient(pid, new URL(url), options);
     await within('the forwarder starts', once(client.#forwarder.stdout, 'data'));
@@ -84,7 +84,7 @@ export class JupyterClient implements AsyncDisposable {
   }
 
   #channelsUrl(id: string): string {
-    return `${this.#url.origin.replace('http', 'ws')}/api/kernels/${id}/channels${this.#url.search}`;
+    return new URL(`api/kernels/${id}/channels${this.#url.search}`, this.#url).href.replace('http', 'ws');
   }
 
   /** Runs code in a new kernel and resolves to its output. The kernel is shut down in the background. */
@@ -118,7 +118,7 @@ export class JupyterClient implements AsyncDisposable {
     const response = await new Promise<http.IncomingMessage>((resolve, reject) => {
       this.#protocol
         .request(
-          new URL(path, this.#url),
+          new URL(path.replace(/^\//, ''), this.#url),
           { method, headers, agent: this.#agent, signal: AbortSignal.timeout(timeoutMs * this.#slowdown) },
           resolve,
         )
