@@ -33,8 +33,8 @@ export const limits = {
   'notebook-dir.pieces': { unit: '× plain', goal: 1.5, guard: 1.5 },
   'notebook-dir.sqlite': { unit: '× plain', goal: 1.5, guard: 1.5 },
   // `on` takes about 100 × plain. `1s` must take at most a third of that.
-  'small-writes.buffered': { unit: '× plain', goal: 10, guard: 10 },
-  'small-writes.default': { unit: '× plain', goal: 10, guard: 150 },
+  'small-writes.default': { unit: '× plain', goal: 10, guard: 10 },
+  'small-writes.on': { unit: '× plain', goal: 10, guard: 150 },
   'small-writes.1s': { unit: '× plain', goal: 10, guard: 34 },
   'data.read': { unit: '× the host', goal: 1.1, guard: 1.1 },
   'jobs.run': { unit: '× papermill', goal: 1.2, guard: 1.2 },

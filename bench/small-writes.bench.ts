@@ -8,7 +8,7 @@ import type { Row } from './run.ts';
 
 const parts = new Map<string, { what: string; options: readonly string[]; limits: LimitName }>([
   ['default', { what: 'The default cache', options: [], limits: 'small-writes.default' }],
-  ['buffered', { what: '`share-cache: buffered`', options: ['--share-cache', 'buffered'], limits: 'small-writes.buffered' }],
+  ['on', { what: '`share-cache: on`', options: ['--share-cache', 'on'], limits: 'small-writes.on' }],
   ['1s', { what: '`share-cache: 1s`', options: ['--share-cache', '1s'], limits: 'small-writes.1s' }],
 ]);
 

@@ -181,7 +181,7 @@ mesos-roles: ["*"]
 # (a folder with calico, calico-ipam and calico-felix)
 #calico-bin: DIR
 
-# how the share is cached (default: on for a new local cluster, 1s for a new deployment, otherwise unchanged)
+# how the share is cached (default: buffered for a new local cluster, 1s for a new deployment, otherwise unchanged)
 # (buffered, on, off or 1s)
 #share-cache: KIND
 

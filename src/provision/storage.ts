@@ -72,6 +72,12 @@ const readOptions = [
   '*-replicate-0.post-op-delay-secs=0',
 ];
 
+/** For `buffered`. Each batch of writes costs those round trips, so a batch is eight times GlusterFS' default. */
+export const bufferOptions: readonly string[] = [
+  '--xlator-option=*-write-behind.aggregate-size=1MB',
+  '--xlator-option=*-write-behind.cache-size=4MB',
+];
+
 /** Drops the connection to an unreachable peer after 3 s. The peer's kernel answers these probes, so a busy peer stays connected. */
 const deadPeerDetection = (side: 'client' | 'server'): Readonly<Record<string, string>> => ({
   [`${side}.tcp-user-timeout`]: '3',

@@ -113,7 +113,7 @@ export function planCluster(
   const { notebookDir } = standing ?? settings;
   const previous = standing ?? former;
   const egressMode = settings.egressMode ?? (previous === null && !hasData ? 'routed' : previous?.egressMode);
-  const shareCache = settings.shareCache ?? (previous === null && !hasData ? 'on' : shareCacheOf(previous));
+  const shareCache = settings.shareCache ?? (previous === null && !hasData ? 'buffered' : shareCacheOf(previous));
   return {
     ...((standing ?? settings).isVersioned === true && { isVersioned: true }),
     ...(shareCache !== 'off' && { shareCache: true }),

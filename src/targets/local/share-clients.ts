@@ -1,5 +1,5 @@
 /** The GlusterFS clients of a local cluster: one per agent, or with `share-cache` one on the host for all agents. */
-import { cachedMountOptions, cacheSeconds, mountOptions, staleLimitMs } from '../../provision/storage.ts';
+import { bufferOptions, cachedMountOptions, cacheSeconds, mountOptions, staleLimitMs } from '../../provision/storage.ts';
 import { agentFolders } from './agent-mounts.ts';
 import { bricksOf } from './bricks.ts';
 import type { LocalAgent, LocalCluster } from './description.ts';
@@ -31,7 +31,10 @@ export function shareClients(cluster: LocalCluster): readonly ShareClient[] {
     options: mountOptions,
   }));
   if (cluster.shareCache !== true) return clients;
-  const options = cachedMountOptions(bricks.length, cluster.hasWriteBehind === true ? briefCacheSeconds : cacheSeconds);
+  const options = [
+    ...cachedMountOptions(bricks.length, cluster.hasWriteBehind === true ? briefCacheSeconds : cacheSeconds),
+    ...(cluster.isBuffered === true ? bufferOptions : []),
+  ];
   // It runs on the host, so that the loss of no agent takes the share from the others.
   return clients.slice(0, 1).map((first) => ({ ...first, service: 'share-host', home: null, agents, options }));
 }

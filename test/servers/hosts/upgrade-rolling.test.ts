@@ -95,7 +95,7 @@ function upgradeTests({ commit, version: released }: (typeof releases)[number]):
     const plan = JSON.parse(await cluster.run('upgrade', '--dry-run', '--json')) as UpgradePlan;
     assert.equal(plan.strategy, 'rolling');
     assert.equal(plan.from?.split('-')[0], released);
-    assert.equal(plan.notes.join('\n').includes('share-cache on'), is030);
+    assert.equal(plan.notes.join('\n').includes('share-cache buffered'), is030);
     const earlier = await cluster.status();
     await assertNoRequestFails(cluster, () => cluster.run('upgrade'));
     await assertDataKept();

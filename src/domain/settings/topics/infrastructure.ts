@@ -90,7 +90,7 @@ export const infrastructureSettings = topic('Mesos, Calico and storage:', [
     commands: ['run'],
   }),
   setting('shareCache', withAliases(oneOf('buffered', 'on', 'off', '1s'), { ...offAliases, true: 'on', yes: 'on' }), {
-    help: 'how the share is cached (default: on for a new local cluster, 1s for a new deployment, otherwise unchanged)',
+    help: 'how the share is cached (default: buffered for a new local cluster, 1s for a new deployment, otherwise unchanged)',
     commands: ['up', 'rig'],
   }),
   setting('collectAddresses', onOff, {

@@ -57,7 +57,9 @@ async function planLocal(name: string, wait: KernelWaitRequest, output: Output):
 
 function shareCacheAdvice({ name, shareCache }: LocalCluster): readonly string[] {
   if (shareCache === true) return [];
-  return [`share-cache stays off. For faster git and Jupyter, run ${hint('down', name)} and ${hint('up --share-cache on', name)} later.`];
+  return [
+    `share-cache stays off. For faster git and Jupyter, run ${hint('down', name)} and ${hint('up --share-cache buffered', name)} later.`,
+  ];
 }
 
 function egressModeAdvice({ name, egressMode }: LocalCluster): readonly string[] {

@@ -43,12 +43,14 @@ test('share-cache changes a stopped cluster, and a running one refuses', () => {
   assert.throws(() => plan('off', { standing: plan('on') }), /--share-cache: the cluster trial has on, not off/);
 });
 
-test('buffered has the client of on, and an existing cluster keeps its value', (t) => {
-  assert.equal(shareCacheOf(plan()), 'on');
-  assert.deepEqual(clientScripts(t, plan('buffered')), clientScripts(t, plan('on')));
+test('a new cluster buffers writes and has the cache of on, while an existing one keeps its value', (t) => {
+  assert.equal(shareCacheOf(plan()), 'buffered');
+  const script = clientScripts(t, plan())['share-host'] ?? '';
+  assert.match(script, /write-behind\.aggregate-size/);
+  assert.equal(script.replaceAll(/ \S+write-behind\S+/g, ''), clientScripts(t, plan('on'))['share-host']);
   for (const value of ['buffered', 'on', '1s', 'off'] as const) {
     assert.equal(shareCacheOf(plan(undefined, { former: plan(value), hasData: true })), value);
-    assert.equal(shareCacheOf(plan(value, { former: plan('buffered'), hasData: true })), value);
+    assert.equal(shareCacheOf(plan(value, { former: plan(), hasData: true })), value);
   }
 });
 
