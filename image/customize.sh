@@ -17,12 +17,14 @@ chroot "$root" useradd --uid 1000 --create-home --shell /bin/bash regent
 # "*" is no password; "!", which useradd leaves, makes an sshd without PAM refuse keys, too.
 chroot "$root" usermod --password '*' regent
 install -d -m 700 "$root"/root/.ssh
-install -d -m 700 -o 1000 -g 1000 "$root"/home/regent/.ssh
+chroot "$root" install -d -m 700 -o regent -g regent /home/regent/.ssh
 install -d "$root"/mnt/regent
 ln -s /mnt/regent/share "$root"/shared
 
 # WHEELS is a link, which appears when their download has ended. It dangles if the download failed.
+echo "progress: base: Debian's packages are installed"
 until [ -L "$wheels" ]; do sleep 0.2; done
+echo 'progress: base: installing JupyterLab'
 mkdir "$root"/tmp/wheels
 cp "$wheels"/*.whl "$wheels"/*.txt "$root"/tmp/wheels
 # A container's own name has its address before any hosts table names it, and without asking a name server.
@@ -80,6 +82,7 @@ done
 ln -f "$root"/usr/bin/git "$root"/usr/lib/git-core/git
 find "$packages" "$root"/opt/widgets "$root"/usr/lib/python3* \( -name tests -o -name __pycache__ \) -type d -prune -exec rm -rf {} +
 chroot "$root" dpkg --purge --force-depends perl perl-modules-5.40 libperl5.40 liberror-perl sysuser-helper >/dev/null 2>&1
+echo 'progress: base: compiling the Python files'
 # Without compiled files Jupyter's start takes twice as long, and nobody may write them later. "unchecked-hash" spares a
 # look at every source and does not mind times that change on the way through tar.
 chroot "$root" /opt/jupyter/bin/python -m compileall -q -j 0 -x '/(_vendored|third_party)/' --invalidation-mode unchecked-hash \
