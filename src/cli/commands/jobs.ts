@@ -7,8 +7,9 @@ import type { Infer } from '../../api/schema.ts';
 import type { Options } from '../../config/options.ts';
 import { RegentError, UsageError, errorMessageOf } from '../../domain/errors.ts';
 import { isFailure } from '../../domain/jobs/health.ts';
-import { isActive, jobLimits, type Job, type JobRun } from '../../domain/jobs/job.ts';
+import { formatInstant, isActive, jobLimits, type Job, type JobRun } from '../../domain/jobs/job.ts';
 import { durationMs } from '../../domain/settings/units.ts';
+import { periodAt } from '../../domain/time-zone.ts';
 import { findCluster } from '../../targets/find-target.ts';
 import { printResult, table, verbatim, warn, type Output } from '../../util/output.ts';
 import { integerOption } from '../integer-option.ts';
@@ -30,8 +31,11 @@ async function connect(options: Options): Promise<ApiClient> {
 }
 
 function timeIn({ timezone }: Pick<Job, 'timezone'>, atMs: number): string {
-  const zoned = Temporal.Instant.fromEpochMilliseconds(atMs).toZonedDateTimeISO(timezone);
-  return zoned.toString({ smallestUnit: 'second', timeZoneName: 'never' }).replace('T', ' ');
+  const { offsetMs } = periodAt(timezone, atMs);
+  const offset = `${offsetMs < 0 ? '-' : '+'}${formatInstant(Math.abs(offsetMs)).slice(11, 16)}`;
+  return formatInstant(atMs + offsetMs)
+    .replace('T', ' ')
+    .replace('Z', offset);
 }
 
 function parseDuration(flag: string, text: string): number {

@@ -1,4 +1,5 @@
 /** A wall-clock time in a named zone, so that hosts with different zones agree on it. */
+import { instantOf, periodAt } from '../time-zone.ts';
 
 export interface TimeOfDay {
   /** `HH:MM` */
@@ -27,9 +28,10 @@ export function parseTimeOfDay(text: string): TimeOfDay | null {
  * days. A time that daylight saving skips occurs that much later, and one that it repeats occurs only the first time.
  */
 export function nextOccurrenceMs(time: TimeOfDay, intervalMs: number, afterMs: number): number {
-  const startOn = (date: Temporal.PlainDate): number => date.toZonedDateTime(time).epochMilliseconds;
-  let date = Temporal.Instant.fromEpochMilliseconds(Math.floor(afterMs)).toZonedDateTimeISO(time.timeZone).toPlainDate();
-  while (startOn(date) > afterMs) date = date.subtract({ days: 1 });
-  if (intervalMs >= dayMs) return startOn(date.add({ days: Math.floor(intervalMs / dayMs) }));
-  return Math.min(afterMs + intervalMs - ((afterMs - startOn(date)) % intervalMs), startOn(date.add({ days: 1 })));
+  const [hours = 0, minutes = 0] = time.plainTime.split(':').map(Number);
+  const startOn = (day: number): number => instantOf(time.timeZone, day * dayMs + (hours * 60 + minutes) * 60_000);
+  let day = Math.floor((afterMs + periodAt(time.timeZone, afterMs).offsetMs) / dayMs);
+  while (startOn(day) > afterMs) day -= 1;
+  if (intervalMs >= dayMs) return startOn(day + Math.floor(intervalMs / dayMs));
+  return Math.min(afterMs + intervalMs - ((afterMs - startOn(day)) % intervalMs), startOn(day + 1));
 }

@@ -85,7 +85,8 @@ export const jobLimits = {
 export const isActive = ({ status }: JobRun): boolean => status === 'queued' || status === 'running';
 export const isProblem = ({ status }: JobRun): boolean => ['failed', 'lost', 'missed', 'unknown'].includes(status);
 
-export const formatInstant = (atMs: number): string => Temporal.Instant.fromEpochMilliseconds(atMs).toString({ smallestUnit: 'second' });
+// oxlint-disable-next-line no-restricted-globals -- this Date does not read the clock
+export const formatInstant = (atMs: number): string => new Date(atMs).toISOString().replace(/\.\d+/, '');
 
 /** For each field, a test and a description of the valid values. */
 export type Rules<Shape> = { readonly [Field in keyof Shape]-?: readonly [isValid: (value: unknown) => boolean, expected: string] };

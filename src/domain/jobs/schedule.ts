@@ -4,6 +4,7 @@
  */
 import { Cron } from 'croner';
 import { UsageError, errorMessageOf } from '../errors.ts';
+import { instantOf, periodAt, zoneName } from '../time-zone.ts';
 import type { JobDefinition } from './job.ts';
 
 export type Schedule = Pick<JobDefinition, 'schedule' | 'timezone' | 'rulesVersion'>;
@@ -28,15 +29,12 @@ export function needsBothDays({ schedule, rulesVersion }: Schedule): boolean {
 }
 
 const cronOf = (schedule: string, domAndDow = false): Cron => new Cron(patternOf(schedule), { utcOffset: 0, mode: '5-part', domAndDow });
-const offsetMsOf = ({ offsetNanoseconds }: Temporal.ZonedDateTime): number => offsetNanoseconds / 1e6;
 
 /** The time zone database's spelling of a name. @throws {UsageError} */
 export function zoneNamed(name: string): string {
-  try {
-    return new Temporal.ZonedDateTime(0n, name).timeZoneId;
-  } catch {
-    throw new UsageError(`"${name}" is not a time zone`, { next: 'Use a name such as UTC or Europe/Berlin.' });
-  }
+  const zone = zoneName(name);
+  if (zone === null) throw new UsageError(`"${name}" is not a time zone`, { next: 'Use a name such as UTC or Europe/Berlin.' });
+  return zone;
 }
 
 /** @throws {UsageError} unless `nextDueMs` can use the schedule */
@@ -61,17 +59,17 @@ export function nextDueMs(job: Schedule, afterMs: number): number | null {
   if (schedule === null) return null;
   const cron = cronOf(schedule, needsBothDays(job));
   const isFixed = !/^(\S+ )?\*/.test(patternOf(schedule));
-  const zoned = (atMs: number): Temporal.ZonedDateTime => Temporal.Instant.fromEpochMilliseconds(atMs).toZonedDateTimeISO(timezone);
-  for (let fromMs = afterMs, period = zoned(afterMs); ;) {
+  for (let fromMs = afterMs, period = periodAt(timezone, afterMs); ;) {
     // oxlint-disable-next-line no-restricted-globals -- the library takes a Date, and this one does not read the clock
-    const wallMs = cron.nextRun(new Date(fromMs + offsetMsOf(period)))?.getTime();
+    const wallMs = cron.nextRun(new Date(fromMs + period.offsetMs))?.getTime();
     if (wallMs === undefined) return null;
-    const dueMs = wallMs - offsetMsOf(period);
-    const change = period.getTimeZoneTransition('next');
-    if (change !== null && dueMs >= change.epochMilliseconds) {
-      if (isFixed && wallMs < change.epochMilliseconds + offsetMsOf(change)) return change.epochMilliseconds;
-      [fromMs, period] = [change.epochMilliseconds - 1, change];
-    } else if (isFixed && zoned(dueMs).toPlainDateTime().toZonedDateTime(timezone).epochMilliseconds < dueMs) fromMs = dueMs;
+    const dueMs = wallMs - period.offsetMs;
+    if (dueMs >= period.endMs) {
+      const next = periodAt(timezone, period.endMs);
+      if (isFixed && wallMs < period.endMs + next.offsetMs) return period.endMs;
+      fromMs = period.endMs - 1;
+      period = next;
+    } else if (isFixed && instantOf(timezone, wallMs) < dueMs) fromMs = dueMs;
     else return dueMs;
   }
 }

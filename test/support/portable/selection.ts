@@ -49,7 +49,6 @@ export const linuxOnly: Readonly<Record<string, readonly string[]>> = {
     'inspector/chart',
   ],
   "need the pinned Node's OpenSSL version": ['adapters/mesos-agent'],
-  'need Temporal, which some builds of Node omit': ['daemon/backup/scheduler', 'domain/backup/time-of-day'],
 };
 
 /** Sorted, relative to the checkout, and with forward slashes on every system. */

@@ -1,19 +1,12 @@
 import { UsageError } from '../../errors.ts';
+import { zoneName } from '../../time-zone.ts';
 import { setting, topic, type ValueKind } from '../spec.ts';
 import { matching, mebibytes, offAliases, oneOf, path, withAliases } from '../values.ts';
 import { dataEntries } from '../data-entries.ts';
 
 const commands = ['up', 'run'] as const;
 
-/** The time zone database's spelling, because libc takes any other for UTC. Unlike Intl, Temporal does not replace aliases. */
-function zoneName(text: string): string | null {
-  try {
-    return new Temporal.ZonedDateTime(0n, text).timeZoneId;
-  } catch {
-    return null;
-  }
-}
-
+/** Takes the time zone database's spelling, because libc takes any other for UTC. */
 const timeZone: ValueKind<string> = {
   ...matching(/^[A-Za-z][\w/+-]*$/, (text) => zoneName(text) === text),
   placeholder: 'ZONE',

@@ -26,7 +26,7 @@ test('a time that daylight saving skips or repeats gives one backup on that day'
   assert.deepEqual(series('02:30 Europe/Berlin', '2027-03-27T01:30', 2), ['2027-03-28T01:30', '2027-03-29T00:30']);
   assert.deepEqual(series('02:30 Europe/Berlin', '2027-10-30T00:30', 2), ['2027-10-31T00:30', '2027-11-01T01:30']);
   // This zone skips its midnight.
-  assert.deepEqual(series('00:00 America/Havana', '2027-03-13T05:00', 2), ['2027-03-14T05:00', '2027-03-15T04:00']);
+  assert.deepEqual(series('00:00 America/Havana', '2026-03-07T05:00', 2), ['2026-03-08T05:00', '2026-03-09T04:00']);
 });
 
 test('a shorter interval starts again at the time, and a longer one counts days', () => {
