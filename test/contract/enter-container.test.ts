@@ -18,8 +18,9 @@ test(
     await once(container.stdout, 'data');
     const script = `const { runInside } = await import(${JSON.stringify(enter)});
     console.log(JSON.stringify(await runInside(${container.pid}, ['sh', '-c', 'hostname; id -u; grep NoNewPrivs /proc/self/status; exit 5'], 60_000)));`;
-    // Node is opened first, because the checkout may be below /tmp.
-    const hardened = 'exec 3<"$0"; mount --rbind /tmp /tmp; mount -o remount,bind,noexec /tmp; exec env TMPDIR=/tmp /proc/self/fd/3 "$@"';
+    // Node and its libraries get a mount of their own, because the checkout may be below /tmp.
+    const hardened = `folder=$(dirname "$0"); mount --bind "$folder" "$folder"
+      mount --rbind /tmp /tmp; mount -o remount,bind,noexec /tmp; exec env TMPDIR=/tmp "$0" "$@"`;
     const output = await command('unshare', ['--mount', 'sh', '-ec', hardened, process.execPath, '--input-type=module', '--eval', script]);
     assert.deepEqual(JSON.parse(output), { exitCode: 5, stdout: 'inside\n1000\nNoNewPrivs:\t1\n', stderr: '' });
   },

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { globSync, mkdirSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { mkdirSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, test, type TestContext } from 'node:test';
 import { installationRoot } from '../../src/util/installation.ts';
@@ -59,8 +59,6 @@ before(async () => {
   });
   await giveToUser(home);
   await npm('ci');
-  // npm installs the pinned Node on Linux only.
-  for (const pinned of globSync('node_modules/node{,-arm64}', { cwd: checkout })) rmSync(join(checkout, pinned), { recursive: true });
 });
 after(() => rmSync(folder, { recursive: true, force: true }));
 

@@ -14,7 +14,7 @@ import { createToolFolder, giveToUser, withoutRoot } from './user.ts';
 
 const folder = temporaryFolder();
 const home = join(folder, 'my home');
-/** Puts npm 12 first, for the git installation and for the launcher's own `npm ci`. */
+/** Puts npm 12 first, for the git installation. */
 const pathWithNpm12 = `PATH=${createToolFolder(folder)}:${process.env['PATH']}`;
 let fromGit: string;
 let fromTarball: string;

@@ -1,6 +1,7 @@
 /** An account without root, and the programs that it gets. */
-import { constants, copyFileSync, cpSync, mkdirSync, symlinkSync } from 'node:fs';
+import { cpSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
+import { copyNode } from '../../src/provision/versions/contents.ts';
 import { command } from '../../src/util/process.ts';
 import { installFixture } from '../fixtures/install.ts';
 
@@ -17,8 +18,7 @@ export async function giveToUser(folder: string): Promise<void> {
 /** Returns a folder for PATH with `node`, `npm` (version 12) and `sh`. They are copied, because the account may not read this checkout. */
 export function createToolFolder(parent: string): string {
   const bin = join(parent, 'tools/bin');
-  mkdirSync(bin, { recursive: true });
-  copyFileSync(process.execPath, join(bin, 'node'), constants.COPYFILE_FICLONE);
+  copyNode(process.execPath, bin);
   cpSync(join(installFixture('npm12').folder, 'node_modules/npm'), join(parent, 'tools/npm'), { recursive: true });
   symlinkSync('../npm/bin/npm-cli.js', join(bin, 'npm'));
   symlinkSync('/bin/sh', join(bin, 'sh'));

@@ -10,7 +10,7 @@ export interface Installation {
   readonly etcdFolder: string;
 }
 
-/** These determine everything else: the lock file pins Node and the modules, and `image` pins etcd's minor release. */
+/** These determine everything else: the lock file pins the modules, `tools` pins Node, and `image` pins etcd's minor release. */
 const sources = ['package.json', 'package-lock.json', 'src', 'tools', 'image', 'packages/inspector/package.json', 'packages/inspector/src'];
 const notSource = /^\.|^(__pycache__|tests)$|~$/;
 /** Nested modules have their own entries in the lock file. */
@@ -25,19 +25,35 @@ export const launcherOf = (copy: string): string => join(copy, 'regent');
 
 /** `VERSION-HASH`. It is the same for an installation and its copy. */
 export function idOf(root: string): string {
-  const hash = createHash('sha256');
-  for (const file of sourceFiles(root)) hash.update(`\0${file}\0`).update(readFileSync(join(root, file)));
   const { version } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as { readonly version: string };
-  return `${version}-${hash.digest('hex').slice(0, 12)}`;
+  return `${version}-${hashOf(root, sourceFiles(root))}`;
 }
 
 /** Uses no hard links, because they would share later edits with the installation. */
 export function copyInstallation({ root, node, etcdFolder }: Installation, target: string): void {
   for (const file of [...ownFiles(root), ...moduleFiles(root)]) copyFile(join(root, file), join(target, file));
-  copyFile(node, nodeOf(target));
+  copyNode(node, dirname(nodeOf(target)));
   for (const program of ['etcd', 'etcdctl', 'etcdutl']) copyFile(join(etcdFolder, program), join(dirname(etcdOf(target)), program));
   copyFile(join(import.meta.dirname, 'launcher.sh'), launcherOf(target));
   chmodSync(launcherOf(target), 0o755);
+}
+
+/** Node loads its shared libraries from the folder `lib` beside the executable. */
+const librariesOf = (root: string, node: string): readonly string[] => filesUnder(root, join(dirname(node), 'lib'), notSource);
+
+/** Copies a Node executable and its libraries into a folder. */
+export function copyNode(node: string, folder: string): void {
+  copyFile(node, join(folder, 'node'));
+  for (const file of librariesOf(dirname(node), 'node')) copyFile(join(dirname(node), file), join(folder, file));
+}
+
+/** Identifies Node and the modules by the files that pin them. */
+export const modulesIdOf = (root: string): string => hashOf(root, ['package-lock.json', ...filesUnder(root, 'tools/node', notSource)]);
+
+function hashOf(root: string, files: readonly string[]): string {
+  const hash = createHash('sha256');
+  for (const file of files) hash.update(`\0${file}\0`).update(readFileSync(join(root, file)));
+  return hash.digest('hex').slice(0, 12);
 }
 
 /** The inspector's page is built on demand, so it may appear after the copy was created. */
@@ -53,6 +69,7 @@ const sourceFiles = (root: string): readonly string[] => sources.flatMap((path) 
 export const ownFiles = (root: string): readonly string[] =>
   [...sources, 'src/.installed', reportScripts].flatMap((path) => filesUnder(root, path, notSource));
 export const pageFiles = (root: string): readonly string[] => filesUnder(root, page, notSource);
+export const nodeFiles = (root: string): readonly string[] => [nodeOf('.'), ...librariesOf(root, nodeOf('.'))];
 export const moduleFiles = (root: string): readonly string[] =>
   productionModules(root).flatMap((folder) => filesUnder(root, folder, notLoaded));
 
@@ -60,9 +77,8 @@ function productionModules(root: string): readonly string[] {
   const { packages } = JSON.parse(readFileSync(join(root, 'package-lock.json'), 'utf8')) as {
     readonly packages: Readonly<Record<string, { readonly dev?: boolean; readonly link?: boolean }>>;
   };
-  // Of Node's package only the executable is needed.
   return Object.entries(packages).flatMap(([path, { dev, link }]) =>
-    /^node_modules\/(?!node(-arm64)?$)/.test(path) && dev !== true && link !== true ? [path] : [],
+    path.startsWith('node_modules/') && dev !== true && link !== true ? [path] : [],
   );
 }
 

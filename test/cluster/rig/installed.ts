@@ -11,7 +11,7 @@ const source = process.env['TEST_SOURCE'] === 'git' ? 'git' : 'tarball';
 async function seedCache(cache: string): Promise<void> {
   mkdirSync(cache);
   const entries = (pattern: string): string[] => globSync(pattern, { cwd: cacheDirectory() });
-  for (const entry of entries('{npm,python,node-wheel}')) symlinkSync(join(cacheDirectory(), entry), join(cache, entry));
+  for (const entry of entries('{npm,python}')) symlinkSync(join(cacheDirectory(), entry), join(cache, entry));
   const copy = ['--archive', '--remove-destination', ...entries('{image,bin,etcd-*}').map((entry) => join(cacheDirectory(), entry)), cache];
   await command('cp', ['--link', ...copy]).catch(() => command('cp', copy, { timeoutMs }));
 }

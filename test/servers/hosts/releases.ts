@@ -59,7 +59,7 @@ export async function prepareRelease(commit: ReleaseCommit): Promise<string> {
  */
 async function shareCache(builder: string, cache: string): Promise<void> {
   const own = cacheDirectory();
-  for (const entry of readdirSync(own)) if (/^(npm|python|node-wheel)$/.test(entry)) symlinkSync(join(own, entry), join(cache, entry));
+  for (const entry of readdirSync(own)) if (/^(npm|python)$/.test(entry)) symlinkSync(join(own, entry), join(cache, entry));
   const release = (await import(join(builder, 'image.ts'))) as { nodeImage(cache: string): Partial<NodeImage> };
   for (const layer of ['basePath', 'etcdPath'] as const) {
     const target = release.nodeImage(cache)[layer];

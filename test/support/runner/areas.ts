@@ -40,7 +40,7 @@ export const areas = {
   },
   installation: {
     commands: [],
-    paths: /^(regent|package(-lock)?\.json|npm-lock\.json)$|launcher|test\/package\/[^/]+\.test/,
+    paths: /^(regent|package(-lock)?\.json|npm-lock\.json)$|^tools\/node\/|launcher|test\/package\/[^/]+\.test/,
     cases: ['local/upgrade'],
   },
   upgrades: {

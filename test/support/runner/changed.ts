@@ -13,7 +13,8 @@ export interface Affected {
   readonly hasPython: boolean;
 }
 
-const product = /^(src|image(?!\/python\/tests)|packages\/inspector)\/.*(?<!\.md)$|^(regent|package(-lock)?\.json|npm-lock\.json)$/;
+const product =
+  /^(src|image(?!\/python\/tests)|packages\/inspector|tools\/node)\/.*(?<!\.md)$|^(regent|package(-lock)?\.json|npm-lock\.json)$/;
 /** These tests reach most of the product through other processes, so their imports say little about it. */
 const needsCluster = /^test\/(cluster|servers|browser|jupyter)\//;
 

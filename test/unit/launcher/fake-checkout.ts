@@ -53,7 +53,7 @@ export class FakeCheckout implements Disposable {
     for (const folder of [
       this.bin,
       join(this.root, 'src/cli'),
-      join(this.root, 'tools'),
+      join(this.root, 'tools/node'),
       join(this.root, 'image'),
       join(this.root, 'src/provision/image'),
       join(this.root, 'src/inspector'),
@@ -67,16 +67,20 @@ export class FakeCheckout implements Disposable {
     for (const program of basics) symlinkSync(found(program), join(this.bin, program));
     this.program('sleep', '');
     this.program('uname', 'echo x86_64');
-    this.program('python3', `mkdir -p "$4/bin"; printf '#!/bin/sh\\n' > "$4/bin/python3"; chmod 755 "$4/bin/python3"`);
+    this.program('python3', `mkdir -p "$4/bin"; cp ${this.folder}/python "$4/bin/python3"`);
+    writeFileSync(join(this.folder, 'python'), '#!/bin/bash\n[[ $2 != */install.py ]] || exec conda "$3/node/bin"\n', { mode: 0o755 });
+    for (const file of ['install.py', 'linux-64.txt']) writeFileSync(join(this.root, 'tools/node', file), file);
     copyFileSync(launcher, join(this.root, 'regent'));
     writeFileSync(join(this.root, 'package-lock.json'), '{"lockfileVersion":3}');
     writeFileSync(join(this.root, 'src/cli/main.ts'), '');
-    // The npm stub installs a Node stub that prints its arguments.
-    this.program(
-      'npm',
-      `[ "$1" = --version ] || { mkdir -p node_modules/.bin
-      printf '#!/bin/sh\\nshift\\necho "node: $*"\\nexit "\${STATUS:-0}"\\n' > node_modules/.bin/node; chmod 755 node_modules/.bin/node; }`,
-    );
+    this.program('npm', 'true');
+    this.offerNode('shift; echo "node: $*"; exit "${STATUS:-0}"');
+  }
+
+  /** Makes conda-forge deliver a Node stub that runs `script`. */
+  offerNode(script: string): void {
+    writeFileSync(join(this.folder, 'node'), `#!/bin/sh\n${script}\n`, { mode: 0o755 });
+    this.program('conda', `mkdir -p "$1"; cp ${this.folder}/node "$1"`);
   }
 
   /** Adds a stub to PATH that records each call for `calls()` and then runs `script`. */
@@ -100,14 +104,14 @@ export class FakeCheckout implements Disposable {
     rmSync(join(this.bin, program), { force: true });
   }
 
-  /** Recorded stub calls, excluding version checks, `sleep` and `uname`. */
+  /** Recorded stub calls, excluding `npm config`, `sleep` and `uname`. */
   calls(): string[] {
     const path = join(this.folder, 'calls');
     if (!existsSync(path)) return [];
     return readFileSync(path, 'utf8')
       .trim()
       .split('\n')
-      .filter((line) => !/--version$|^sleep|^uname/.test(line));
+      .filter((line) => !/^npm config|^sleep|^uname/.test(line));
   }
 
   run(args: string[], options: { environment?: Record<string, string>; via?: string; as?: number; from?: string } = {}): Promise<Ended> {

@@ -42,14 +42,13 @@ test('another locale does not rebuild the node image', { skip }, async () => {
 });
 
 test("the command gets the user's locale, also after an installation", async () => {
-  const node = '#!/bin/sh\necho "$LANG,$LANGUAGE,${LC_ALL-unset}"';
+  const node = 'echo "$LANG,$LANGUAGE,${LC_ALL-unset}"';
   for (const [environment, expected] of [
     [german, 'de_DE.UTF-8,de,unset\n'],
     [{ LC_ALL: 'C.UTF-8' }, ',,C.UTF-8\n'],
   ] as const) {
     using checkout = new FakeCheckout();
-    const path = 'node_modules/.bin/node';
-    checkout.program('npm', `[ "$1" = --version ] || { mkdir -p node_modules/.bin; echo '${node}' >${path}; chmod 755 ${path}; }`);
+    checkout.offerNode(node);
     assert.equal((await checkout.run(['demo'], { environment })).stdout, expected);
   }
 });

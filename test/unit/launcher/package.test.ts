@@ -29,7 +29,10 @@ test('two first runs install once, and write nothing into the package', async ()
   using fake = fakePackage();
   const runs = await Promise.all([fake.run(['status']), fake.run(['status'])]);
   for (const { stdout, stderr } of runs) assert.equal(stdout, 'node: status\n', stderr);
-  assert.equal(fake.calls().length, 1);
+  assert.deepEqual(
+    fake.calls().map((call) => call.split(' ')[0]),
+    ['python3', 'conda', 'npm'],
+  );
   assert.equal(existsSync(join(fake.root, 'node_modules')), false);
 });
 
@@ -65,7 +68,8 @@ test('an account without a home gets a temporary cache, but not through a link',
   mkdirSync(tmp);
   chmodSync(tmp, 0o1777);
   const options = { environment: { REGENT_CACHE: '', TMPDIR: tmp }, ...(process.getuid?.() === 0 && { as: uid }) };
-  assert.equal((await fake.run(['status'], options)).stdout, 'node: status\n');
+  const { stdout, stderr } = await fake.run(['status'], options);
+  assert.equal(stdout, 'node: status\n', stderr);
   renameSync(join(tmp, `regent-cache-${uid}`), join(tmp, 'other'));
   symlinkSync('other', join(tmp, `regent-cache-${uid}`));
   assert.match((await fake.run(['status'], options)).stderr, /cannot use .* as the cache folder/);

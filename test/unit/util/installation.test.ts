@@ -37,12 +37,6 @@ test('the inspector package is tested with the dependency versions that it decla
   assert.partialDeepStrictEqual({ ...root, xstate: '^5.19.0' }, inspector);
 });
 
-test("npm ci does not link the pinned Node, which would replace the user's in npm scripts", () => {
-  const { packages } = JSON.parse(read('package-lock.json')) as { packages: Record<string, { bin?: object }> };
-  const linked = Object.entries(packages).flatMap(([path, { bin = {} }]) => ('node' in bin ? [path] : []));
-  assert.deepEqual(linked, [], 'Remove "bin" from these entries of the lock file. The launcher creates the link.');
-});
-
 test('the lock file has the native packages of every system', () => {
   const { packages } = JSON.parse(read('package-lock.json')) as { packages: Record<string, { optionalDependencies?: object }> };
   const optional = Object.values(packages).flatMap(({ optionalDependencies = {} }) => Object.keys(optionalDependencies));

@@ -11,7 +11,6 @@ const command = '/usr/local/bin/regent';
 export const base: Part = {
   name: 'base',
   runsOn: () => true,
-  needs: () => ({ packages: [{ name: 'libatomic1', provides: '/usr/lib/x86_64-linux-gnu/libatomic.so.1' }] }),
   createSecrets: () => ({ 'key-file': newKeyFile().toString('base64') }),
 
   resources: ({ deployment, paths, secrets }) => {

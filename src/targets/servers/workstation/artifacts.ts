@@ -10,7 +10,7 @@ import type { Archive, Artifact } from '../server.ts';
 import { MachineError } from '../../../domain/errors.ts';
 import { formats } from '../../../domain/formats.ts';
 import { installationRoot } from '../../../util/installation.ts';
-import { filesUnder, idOf, moduleFiles, nodeOf, ownFiles, pageFiles } from '../../../provision/versions/contents.ts';
+import { filesUnder, idOf, moduleFiles, modulesIdOf, nodeFiles, ownFiles, pageFiles } from '../../../provision/versions/contents.ts';
 import { commandVersion } from '../../../provision/versions/manifest.ts';
 import type { Manifest } from '../../../provision/versions/manifest.ts';
 import { cacheDirectory, nodeImage } from '../../../provision/image/image.ts';
@@ -51,15 +51,12 @@ export const absentArtifact = (path: string): Artifact => ({ path, sizeMib: path
 /** Node and its modules change less often than the sources, so they are an artifact of their own. */
 export function programArtifacts(): readonly Artifact[] {
   const [root, id] = [installationRoot, commandVersion()];
-  const lock = createHash('sha256')
-    .update(readFileSync(join(root, 'package-lock.json')))
-    .digest('hex');
-  const modules = fromFiles(`modules/${lock.slice(0, 12)}`, root, () => {
+  const modules = fromFiles(`modules/${modulesIdOf(root)}`, root, () => {
     if (process.arch !== 'x64')
       throw new MachineError(`this workstation's Node is for ${process.arch}, and cannot run on the hosts`, {
         next: 'Run this command on an x86-64 machine, such as one of the hosts.',
       });
-    return [nodeOf('.'), ...moduleFiles(root)];
+    return [...nodeFiles(root), ...moduleFiles(root)];
   });
   const packSources = (): Archive => {
     const { stream, finished } = pack(root, [...ownFiles(root), ...pageFiles(root)]);
