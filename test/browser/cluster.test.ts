@@ -3,8 +3,7 @@
  * tutorial's screenshots and the README's animation.
  */
 import assert from 'node:assert/strict';
-import { existsSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { existsSync } from 'node:fs';
 import { after, before, describe, test } from 'node:test';
 import type { Browser } from 'playwright-core';
 import type { getHistory } from '../../src/api/routes/failovers.ts';
@@ -15,33 +14,20 @@ import { clusterName } from '../support/cluster-name.ts';
 import { isFullRun, slowTest } from '../support/extent.ts';
 import { freePort } from '../cluster/rig/free-ports.ts';
 import { countThrough, type Fault } from './counting.ts';
-import { filmFailover } from './failover-animation.ts';
+import { commands, followTutorial } from './follow-tutorial.ts';
 import { walkThroughJupyterLab } from './jupyterlab.ts';
 import { watchReplacement, type Node } from './replacement.ts';
 import { replayIncident } from './replay-incident.ts';
 import { useWidgetsAndExtension } from './widgets.ts';
 import { until } from '../support/deadline.ts';
-import {
-  awaitLastNumber,
-  awaitMoreNumbers,
-  capture,
-  expectVerb,
-  openLeaderChart,
-  replayFailover,
-  runAsReader,
-  screenshot,
-  startCell,
-} from './tutorial-steps.ts';
+import { capture, expectVerb, runAsReader } from './tutorial-steps.ts';
 import { openBrowser, Visitor } from './visitor.ts';
 
-const root = join(import.meta.dirname, '../..');
-const tutorial = readFileSync(join(root, 'docs/tutorial.md'), 'utf8');
 /** The cluster's name is visible in the screenshots. */
 const name = process.env['REGENT_PICTURES'] === undefined ? clusterName('tu') : 'tutorial';
 
 const run = (command: string): Promise<string> => runAsReader(name, command);
 
-const commands = tutorial.match(/(?<=^ {4})\.\/regent .+/gm) ?? [];
 const stateDir = `/var/lib/regent/${name}`;
 const viewport = { width: 1440, height: 900 };
 
@@ -65,32 +51,7 @@ describe('a real cluster', { skip: process.getuid?.() !== 0 && 'needs root' }, (
   });
 
   test('a cell that follows the tutorial survives the killed leader', async () => {
-    const remaining = commands.slice(1, -1);
-    const next = (verb: string): string => expectVerb(remaining.shift(), verb);
-    await using lab = await browser.newPage({ viewport: { width: 1100, height: 560 } });
-    await startCell(lab, jupyterUrl, capture(/```python\n([^`]+)\n```/, tutorial));
-    await awaitMoreNumbers(lab);
-
-    // The daemon polls the kernels, so its status lags behind the page.
-    const status = next('status');
-    const report = await until('status shows a busy kernel', async () => /^.*1 \(1 busy\)/ms.exec(await run(status))?.[0], 60_000, 500);
-    assert.match(report, new RegExp(`^Cluster +${name}: healthy$`, 'm'));
-    assert.match(report, new RegExp(`^${name}-[12] .*1 \\(1 busy\\)`, 'm'));
-
-    await using inspector = await Visitor.open(browser, inspectorUrl, { reducedMotion: 'reduce' });
-    await openLeaderChart(inspector, name);
-    assert.match(await filmFailover(lab, inspector, () => run(next('chaos'))), /-0 \(s\d-i\d+\).*downtime \d+ ms.* failed requests/);
-    const logLines =
-      tutorial.match(/^\| .*\*.*/gm)?.map((row) => capture(/\*([^*]+)\*[^*]*$/, row)) ?? assert.fail('no table of log lines');
-    await replayFailover(inspector, logLines);
-    inspector.assertClean();
-
-    await awaitMoreNumbers(lab);
-    await run(next('ssh'));
-    const last = await awaitLastNumber(lab);
-    assert.match(await run(next('ssh')), new RegExp(`^counted to ${last}$`, 'm'));
-    await screenshot(lab, 'notebook');
-    assert.deepEqual(remaining, [], 'every command of the page has run');
+    await followTutorial(browser, { name, jupyterUrl, inspectorUrl }, run);
   });
 
   test('C1 to C9 hold after the killed leader is replaced', async () => {
