@@ -43,7 +43,9 @@ export const programPackages: Readonly<Record<string, string>> = {
   unshare: 'util-linux',
   mount: 'mount',
 };
-const inAVirtualMachine = "Use a physical or virtual machine with Debian's standard kernel, not a container.";
+const containerAdvice = "A container needs the options in Regent's compose.yaml. See docs/docker-compose.md.";
+const kernelAdvice = (modules: string): string =>
+  `Run "modprobe -a ${modules}" as root, outside any container. If that fails, boot your distribution's standard kernel.`;
 
 /** The checks of the host, by their released ids. `doctor` reports them all, and `up` runs those without which it cannot start. */
 export function hostChecks({ name, nodes, mem, masters }: Settings): Checks {
@@ -132,7 +134,7 @@ function checkForwarding(): Result {
     accessSync(forwardSwitch, constants.W_OK);
     return ok('IPv4 forwarding can be enabled');
   } catch (cause) {
-    throw new MachineError(`cannot enable IPv4 forwarding: ${forwardSwitch} is not writable`, { cause, next: inAVirtualMachine });
+    throw new MachineError(`cannot enable IPv4 forwarding: ${forwardSwitch} is not writable`, { cause, next: containerAdvice });
   }
 }
 
@@ -152,8 +154,11 @@ async function checkNetworking(): Promise<Result> {
     .map(([feature, trial]) => `${trial} >/dev/null 2>&1 || echo "${feature}"`)
     .join('\n');
   const { exitCode, stdout, stderr } = await tryCommand('unshare', ['--net', 'sh', '-c', script]);
-  if (exitCode !== 0) throw new MachineError(`cannot create a network namespace: ${stderr.trim()}`, { next: inAVirtualMachine });
-  if (stdout !== '') throw new MachineError(`the kernel lacks ${stdout.trim().replaceAll('\n', ', ')}`, { next: inAVirtualMachine });
+  if (exitCode !== 0) throw new MachineError(`cannot create a network namespace: ${stderr.trim()}`, { next: containerAdvice });
+  if (stdout !== '')
+    throw new MachineError(`the kernel lacks ${stdout.trim().replaceAll('\n', ', ')}`, {
+      next: kernelAdvice('veth bridge nf_tables nft_ct nft_reject_ipv4'),
+    });
   return ok('namespaces, veth pairs, bridges and nftables work');
 }
 
@@ -162,7 +167,7 @@ async function checkFileSystem(type: 'overlay' | 'fuse', { dryRun }: { readonly 
   if (!hasFileSystem(type)) {
     const { exitCode } = await tryCommand('modprobe', [...(dryRun ? ['--dry-run'] : []), type]);
     if (dryRun && exitCode === 0) return ok('available');
-    if (!hasFileSystem(type)) throw new MachineError(`the kernel lacks the ${type} file system`, { next: inAVirtualMachine });
+    if (!hasFileSystem(type)) throw new MachineError(`the kernel lacks the ${type} file system`, { next: kernelAdvice(type) });
   }
   if (type === 'fuse' && !existsSync('/dev/fuse'))
     throw new MachineError('/dev/fuse is missing, so the shared storage cannot be mounted', {
