@@ -8,20 +8,22 @@ import { command } from '../../../src/util/process.ts';
 export const suites = { 12: 'bookworm', 13: 'trixie' } as const;
 export type DebianRelease = keyof typeof suites;
 
-const script = join(import.meta.dirname, 'base.sh');
+const baseScript = join(import.meta.dirname, 'base.sh');
 const archives: Partial<Record<DebianRelease, Promise<string>>> = {};
 
 /** Resolves to the path of the tar archive. Hosts that start together share one build. */
-export const baseArchive = (release: DebianRelease = 12): Promise<string> => (archives[release] ??= build(suites[release]));
+export const baseArchive = (release: DebianRelease = 12): Promise<string> =>
+  (archives[release] ??= cachedArchive(baseScript, suites[release]));
 
-async function build(suite: string): Promise<string> {
+/** Runs `script OUT.tar variant` unless its result is in the cache, and resolves to the archive's path. */
+export async function cachedArchive(script: string, variant: string): Promise<string> {
   const folder = join(cacheDirectory(), 'test-host');
-  const target = join(folder, `${suite}-${createHash('sha256').update(readFileSync(script)).digest('hex').slice(0, 12)}.tar`);
+  const target = join(folder, `${variant}-${createHash('sha256').update(readFileSync(script)).digest('hex').slice(0, 12)}.tar`);
   if (existsSync(target)) return target;
   mkdirSync(folder, { recursive: true });
   const partial = `${target}.${process.pid}`;
   try {
-    await command(script, [partial, suite], { timeoutMs: 900_000 });
+    await command(script, [partial, variant], { timeoutMs: 900_000 });
     renameSync(partial, target);
   } finally {
     rmSync(partial, { force: true });

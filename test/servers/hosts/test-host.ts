@@ -31,6 +31,8 @@ export type Launcher = (args: readonly string[], options?: RunOptions) => Promis
 export interface HostOptions {
   /** Default: 12. */
   readonly debian?: DebianRelease;
+  /** A root file system to use instead of that of base.sh. */
+  readonly archive?: string;
   /** Gives the host an ext4 image that loses unsynced writes in a power cut. Its files are visible only while the host runs. */
   readonly hasOwnDisk?: boolean;
   /** Omits the settings of typical-host.sh, under which earlier releases do not start. */
@@ -55,7 +57,7 @@ export class TestHost {
   /** Creates and boots a host. Its host name is `name` with a unique suffix. */
   static async start(name: string, options: HostOptions = {}): Promise<TestHost> {
     await shareCpu();
-    const base = await baseArchive(options.debian);
+    const base = options.archive ?? (await baseArchive(options.debian));
     // /tmp may be a tmpfs, and Docker and GlusterFS need a disk.
     const host = new TestHost(mkdtempSync(`/var/tmp/test-host-${name}-`), options);
     try {

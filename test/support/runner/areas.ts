@@ -43,6 +43,12 @@ export const areas = {
     paths: /^(regent|package(-lock)?\.json|npm-lock\.json)$|^tools\/node\/|launcher|test\/package\/[^/]+\.test/,
     cases: ['local/upgrade'],
   },
+  // CI runs the same `up`, but outside a container.
+  'Docker Compose': {
+    commands: [],
+    paths: /^(Dockerfile|\.dockerignore|compose\.yaml|container\/)|hosts\/compose|launcher\/container/,
+    cases: [tutorial('a cell that follows the tutorial survives')],
+  },
   upgrades: {
     commands: ['upgrade'],
     paths: /upgrade|(provision|local)\/versions|formats|boot-service/,
