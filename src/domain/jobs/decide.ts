@@ -11,7 +11,7 @@ import type { ReachableNode } from '../mesos/observations.ts';
 import { formatInstant, isActive, isProblem, jobLimits, pathRule, type Job, type JobRun } from './job.ts';
 import { Ledger } from './ledger.ts';
 import { applyRequest, type JobRequest } from './requests.ts';
-import { compacted, mapRuns, withRun } from './runs.ts';
+import { compacted, mapRuns, throughMsOf, withRun } from './runs.ts';
 import { lastDueMs, nextDueMs } from './schedule.ts';
 
 /** A container's word on a run. `void` means that it has not started, and no longer can. */
@@ -62,6 +62,8 @@ export interface Decision {
 const runBytes = 160 * 2 ** 20;
 /** Computing due times can take milliseconds, and a long step would cost the daemon its lease. The next decision follows at once. */
 const dueJobsPerDecision = 10;
+/** New rules change a zone's offset by less than this, unless the zone crosses the date line. */
+const zoneShiftLimitMs = 4 * 3_600_000;
 
 export function decide(before: Ledger, observation: Observation, requests: readonly JobRequest[]): Decision {
   const { nowMs, writer, reports, renames } = observation;
@@ -137,10 +139,21 @@ function withReports(job: Job, { reports, nowMs }: Observation): Job {
 const isAwaitingFirstStart = ({ status, trigger, attempt }: JobRun): boolean =>
   status === 'queued' && trigger === 'schedule' && attempt === 1;
 
+/**
+ * Returns the first due time without a record. After a restore or a change of the zone's rules, the stored time may no longer fit the
+ * schedule. It still counts if the rules have moved it earlier, because that run would otherwise be lost.
+ */
+function firstUnrecordedMs(job: Job, storedMs: number): number | null {
+  const laterMs = nextDueMs(job, storedMs - 1);
+  if (laterMs === storedMs) return storedMs;
+  const distanceMs = Math.min(zoneShiftLimitMs, (laterMs ?? Infinity) - storedMs);
+  const earlierMs = nextDueMs(job, Math.max(throughMsOf(job), storedMs - distanceMs));
+  return earlierMs !== null && earlierMs < storedMs ? storedMs : laterMs;
+}
+
 /** Queues the latest time that has become due, and records the earlier ones. */
 function withDueRuns(job: Job, nowMs: number): Job {
-  // After a restore or a change of the zone's rules, the stored time is only a lower bound.
-  const nextMs = nextDueMs(job, (job.nextMs ?? nowMs) - 1);
+  const nextMs = firstUnrecordedMs(job, job.nextMs ?? nowMs);
   if (nextMs === null || nextMs > nowMs) return { ...job, nextMs };
   const dueMs = lastDueMs(job, nextMs, nowMs);
   const advanced = { ...job, nextMs: nextDueMs(job, nowMs) };

@@ -199,3 +199,16 @@ test('a ledger that was edited into something invalid is refused', async () => {
     await assert.rejects(read({ jobs: [{ ...job, ...edit }] }), { code: 'REGENT_JOBS_DAMAGED' }, JSON.stringify(edit));
   await assert.rejects(read({ count: 1e9 }), { code: 'REGENT_JOBS_DAMAGED' });
 });
+
+test("a due time that new rules of the job's zone have moved runs once", () => {
+  for (const [timezone, atMinute] of [
+    ['Etc/GMT-1', 540],
+    ['Etc/GMT-2', 540],
+    ['Etc/GMT+1', 600],
+  ] as const) {
+    const scene = new Scene({ schedule: '0 9 * * *', deadlineMs: 10_000 });
+    scene.ledger = new Ledger(scene.ledger.state, [{ ...scene.job, timezone }]);
+    for (const each of [480, 510, 540, 541, 600, 601]) scene.step(each, { report: succeeded });
+    assert.deepEqual(scene.records, [`succeeded ${atMinute}`], timezone);
+  }
+});
