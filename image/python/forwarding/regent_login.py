@@ -1,1 +1,1 @@
-from regent_jupyter.server.login import TrackingServer, bind_cookies_to_token, reload_token
+from regent_jupyter.server.login import bind_cookies_to_token, reload_token
