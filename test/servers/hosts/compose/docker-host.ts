@@ -1,7 +1,7 @@
 /** A test host with only Docker and Compose, and an account in the group `docker` that has a checkout. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { getCACertificates } from 'node:tls';
@@ -24,7 +24,9 @@ export async function startDockerHost(cleanup: AsyncDisposableStack): Promise<Te
   await command('cp', [image, host.path('/var/tmp/base.tar')]);
   const pack = 'git -C "$0" ls-files -z --cached --others --exclude-standard | tar -C "$0" --null --ignore-failed-read -T - -cf "$1"';
   await command('sh', ['-c', pack, thisCheckout, host.path('/var/tmp/checkout.tar')]);
-  await host.sh(readFileSync(join(import.meta.dirname, 'prepare.sh'), 'utf8'), { input: getCACertificates().join('\n') });
+  writeFileSync(host.path('/var/tmp/authorities.pem'), getCACertificates().join('\n'));
+  writeFileSync(host.path('/var/tmp/apt.conf'), await command('apt-config', ['dump', 'Acquire::Check-Valid-Until']));
+  await host.sh(readFileSync(join(import.meta.dirname, 'prepare.sh'), 'utf8'));
   return host;
 }
 

@@ -1,11 +1,10 @@
 #!/usr/bin/env bash
-# Runs on the Docker host. Imports the base image, and creates an account with a checkout. Standard input has the CA certificates with which
-# the test machine verifies its package sources.
+# Runs on the Docker host. Imports the base image, and creates an account with a checkout.
 set -euo pipefail
 cd /var/tmp
 
-cat >authorities.pem
-tar --append --file base.tar --mode=644 ./authorities.pem
+# The image verifies package sources as the test machine does, which may use a private CA or a snapshot mirror.
+tar --append --file base.tar --mode=644 --transform='s|apt.conf|etc/apt/&|' ./authorities.pem ./apt.conf
 docker import --change 'ENV NODE_EXTRA_CA_CERTS=/authorities.pem PIP_CERT=/authorities.pem SSL_CERT_FILE=/authorities.pem' base.tar test-base
 
 # With the id 1000, a notebook folder would need no idmapped mount.
