@@ -8,10 +8,7 @@ import { installationRoot } from '../../../src/util/installation.ts';
 import { linuxOnly, portableFiles, unitFiles } from '../../support/portable/selection.ts';
 
 const read = (file: string): string => readFileSync(join(installationRoot, file), 'utf8');
-const { scripts, optionalDependencies } = JSON.parse(read('package.json')) as {
-  scripts: Record<string, string>;
-  optionalDependencies: { node: string };
-};
+const { scripts } = JSON.parse(read('package.json')) as { scripts: Record<string, string> };
 
 test('every Linux-only pattern matches a test file', () => {
   for (const pattern of Object.values(linuxOnly).flat()) assert.notDeepEqual(unitFiles([pattern]), [], pattern);
@@ -25,7 +22,7 @@ test('no test file of npm test starts another program than Node, or calls a Unix
 });
 
 // The oldest supported major version is that of the pinned Node, because only that one is tested.
-const major = Number(/@(\d+)\./.exec(optionalDependencies.node)?.[1]);
+const major = Number(/nodejs-(\d+)\./.exec(read('tools/node/linux-64.txt'))?.[1]);
 
 for (const name of ['demo', 'test'])
   test(`npm run ${name} refuses an older Node in one line, before it loads TypeScript`, () => {
