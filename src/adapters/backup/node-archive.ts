@@ -2,6 +2,7 @@
 import { addAbortListener, once } from 'node:events';
 import { RegentError } from '../../domain/errors.ts';
 import { connect, type SshOptions } from '../ssh/connection.ts';
+import { acrossReload } from '../ssh/reload.ts';
 
 const program = '/usr/lib/regent/python/regent_backup.py';
 /** Python's exit status if it cannot open the program. */
@@ -16,7 +17,7 @@ export async function* archiveFromNode(
   signal: AbortSignal,
   warn: (message: string) => void,
 ): AsyncGenerator<Buffer> {
-  const connection = await connect(ssh);
+  const connection = await acrossReload(() => connect(ssh));
   const listener = addAbortListener(signal, () => connection.close());
   try {
     const channel = await connection.exec(`exec /usr/lib/regent/expendable python3 -ISEB ${program}`);

@@ -1,21 +1,19 @@
 /** Runs OpenSSH with a key and a certificate that exist only for this login. */
 import { once } from 'node:events';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { connect, createServer, type AddressInfo, type Server } from 'node:net';
+import { createServer, type AddressInfo, type Server } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Duplex } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { makeKeyPair } from '../../adapters/ssh/key-ring.ts';
 import type { LoginGrant } from '../../adapters/ssh/operator-login.ts';
+import { connectToSshd } from '../../adapters/ssh/reload.ts';
 import { splice } from '../../api/splice.ts';
-import { RegentError, errorMessageOf } from '../../domain/errors.ts';
 import { withTerminal } from '../../util/interactive.ts';
 import { openSshTunnel } from '../../api/routes/access.ts';
 import { findRunningContainer, type NamedContainer } from '../../domain/containers/find-container.ts';
 import type { Cluster } from '../target.ts';
-
-const connectTimeoutMs = 5_000;
 
 export interface Login {
   readonly user: string;
@@ -40,19 +38,6 @@ export async function relayStdio({ address, openTunnel }: Login): Promise<number
   await pipeline(stream, process.stdout, { end: false }).catch(() => undefined);
   process.stdin.destroy();
   return 0;
-}
-
-async function connectToSshd(address: string): Promise<Duplex> {
-  const socket = connect({ host: address, port: 22, noDelay: true });
-  try {
-    await once(socket, 'connect', { signal: AbortSignal.timeout(connectTimeoutMs) });
-    return socket;
-  } catch (error) {
-    socket.destroy();
-    throw new RegentError('REGENT_NODE_UNREACHABLE', `cannot connect to ${address}: ${errorMessageOf(error)}`, {
-      next: 'Run `./regent status`.',
-    });
-  }
 }
 
 /** Runs the program for one connection, and resolves to its exit status. `out` receives its standard output. */

@@ -7,6 +7,7 @@ import { readMesosAccess } from '../../../adapters/mesos/access.ts';
 import { createMesosContainers } from '../../../adapters/mesos-containerizer/engine.ts';
 import { activeAgents, frameworkTasks } from '../../../adapters/mesos/operator.ts';
 import { connect } from '../../../adapters/ssh/connection.ts';
+import { acrossReload } from '../../../adapters/ssh/reload.ts';
 import { injectNetworkFault } from '../network-fault.ts';
 import { servicesFolder } from '../description.ts';
 import { Canary } from '../../../verify/listeners.ts';
@@ -80,7 +81,7 @@ export async function openChaosCluster(name: string): Promise<ChaosCluster> {
     async asRoot(address, command) {
       const { daemonKeys } = await readAuthority(name, store);
       const privateKeys = daemonKeys.map(({ privateKey }) => privateKey);
-      const connection = await connect({ host: address, port: 22, username: 'root', privateKeys, fingerprint: null });
+      const connection = await acrossReload(() => connect({ host: address, port: 22, username: 'root', privateKeys, fingerprint: null }));
       return connection.run(command, { signal: AbortSignal.timeout(rootCommandTimeoutMs) }).finally(() => connection.close());
     },
     cutOff: (cut) => injectNetworkFault(cluster, cut),

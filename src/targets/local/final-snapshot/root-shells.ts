@@ -1,6 +1,7 @@
 /** Root access to a local cluster's containers that does not depend on the daemon. */
 import { createDockerEngine } from '../../../adapters/docker/engine.ts';
 import { connect } from '../../../adapters/ssh/connection.ts';
+import { acrossReload } from '../../../adapters/ssh/reload.ts';
 import { tryCommand, type CommandResult } from '../../../util/process.ts';
 import { shellQuote } from '../../../util/shell.ts';
 import type { LocalCluster } from '../description.ts';
@@ -45,7 +46,7 @@ async function throughSsh(cluster: LocalCluster): Promise<readonly RootShell[]> 
   return intents.flatMap(({ taskId, address, hostKeyFingerprint: fingerprint }): RootShell[] => {
     if (address === null || !live.includes(address)) return [];
     const run: RootShell['run'] = async (command, { input, timeoutMs }) => {
-      const connection = await connect({ host: address, port: 22, username: 'root', privateKeys, fingerprint });
+      const connection = await acrossReload(() => connect({ host: address, port: 22, username: 'root', privateKeys, fingerprint }));
       try {
         return await connection.run(command.map(shellQuote).join(' '), { stdin: input, signal: AbortSignal.timeout(timeoutMs) });
       } finally {
