@@ -4,10 +4,15 @@
  */
 import { get } from 'node:http';
 import type { JupyterRoute } from '../domain/jupyter/jupyter-route.ts';
-import { readinessOfJupyter, readinessPath, readinessTimeoutMs, unready, type Readiness } from '../domain/monitoring/readiness.ts';
+import {
+  readinessMaxAgeMs,
+  readinessOfJupyter,
+  readinessPath,
+  readinessTimeoutMs,
+  unready,
+  type Readiness,
+} from '../domain/monitoring/readiness.ts';
 import { sharedResult } from '../util/shared-result.ts';
-
-const maxAgeMs = 1_000;
 
 /** Jupyter gets at most one probe per second, and only on request. */
 export function createReadinessProbe(route: () => JupyterRoute, certificateExpiresMs?: () => number | undefined): () => Promise<Readiness> {
@@ -17,7 +22,7 @@ export function createReadinessProbe(route: () => JupyterRoute, certificateExpir
     const target = route();
     if (target.container === null) return unready('no_route');
     if (current?.epoch !== target.epoch)
-      current = { epoch: target.epoch, probe: sharedResult(() => probeJupyter(target.address, target.port), maxAgeMs) };
+      current = { epoch: target.epoch, probe: sharedResult(() => probeJupyter(target.address, target.port), readinessMaxAgeMs) };
     return readinessOfJupyter(await current.probe());
   };
 }

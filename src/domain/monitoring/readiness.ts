@@ -6,6 +6,9 @@ export const readinessPath = '/.regent/ready';
 /** How long the gateway waits for Jupyter. */
 export const readinessTimeoutMs = 3_000;
 
+/** How long the gateway repeats the result of a probe. */
+export const readinessMaxAgeMs = 1_000;
+
 const messages = {
   quorum_lost: 'etcd has lost its quorum',
   gateway_unreachable: 'the gateway is not responding',

@@ -1,4 +1,6 @@
 /** Decides whether a host may hold the floating address. */
+import { setTimeout as delay } from 'node:timers/promises';
+import { readinessMaxAgeMs } from '../../../../domain/monitoring/readiness.ts';
 
 export type GatewayState = 'ready' | 'unready' | 'down';
 
@@ -29,5 +31,8 @@ export async function compareWithPeers(
   probePeers: () => Promise<readonly GatewayState[]>,
 ): Promise<{ readonly own: GatewayState; readonly peers: readonly GatewayState[] }> {
   const peers = own === 'unready' ? await probePeers() : [];
-  return { own: peers.includes('ready') ? await probeOwn() : own, peers };
+  if (!peers.includes('ready')) return { own, peers };
+  // Until then, the gateway would repeat its failure. The margin covers a timer that fires early.
+  await delay(readinessMaxAgeMs + 50);
+  return { own: await probeOwn(), peers };
 }

@@ -1,5 +1,9 @@
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
 import { test } from 'node:test';
+import { createReadinessProbe } from '../../../../../src/gateway/readiness.ts';
 import {
   compareWithPeers,
   nextEligibility,
@@ -47,4 +51,15 @@ test('a stall that ends between the probes of two gateways does not move the add
     );
     assert.equal(nextEligibility({ isEligible: true, worseSinceMs: 0 }, own, peers, 10_000).isEligible, later === 'ready');
   }
+});
+
+test('the second probe of the own gateway does not get the cached failure of the first', async (t) => {
+  const failures = [507];
+  const jupyter = createServer((_, response) => response.writeHead(failures.pop() ?? 204).end()).listen(0, '127.0.0.1');
+  t.after(() => jupyter.close());
+  await once(jupyter, 'listening');
+  const { port } = jupyter.address() as AddressInfo;
+  const gateway = createReadinessProbe(() => ({ epoch: 1, container: 'a', address: '127.0.0.1', port }));
+  const probe = async (): Promise<GatewayState> => ((await gateway()).ready ? 'ready' : 'unready');
+  assert.deepEqual(await compareWithPeers(await probe(), probe, () => Promise.resolve(['ready'])), { own: 'ready', peers: ['ready'] });
 });
