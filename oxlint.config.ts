@@ -86,6 +86,7 @@ const harmlessAdapters = [
   '{gateway-client,heal-backlog,host-probe,local-addresses,oidc-settings,readiness}',
   'mesos/{access,operator}',
   'ssh/{jobs,operator-login,renewal,scripts}',
+  'ssh/{jobs,reload,renewal,scripts}',
   'store/{infra-etcd,key-file,login-key,route-key}',
   'tls/authority',
 ];
