@@ -85,8 +85,7 @@ const harmlessAdapters = [
   'etcd/measure',
   '{gateway-client,heal-backlog,host-probe,local-addresses,oidc-settings,readiness}',
   'mesos/{access,operator}',
-  'ssh/{jobs,operator-login,renewal,scripts}',
-  'ssh/{jobs,reload,renewal,scripts}',
+  'ssh/{jobs,operator-login,reload,renewal,scripts}',
   'store/{infra-etcd,key-file,login-key,route-key}',
   'tls/authority',
 ];
