@@ -56,11 +56,11 @@ describe("the servers' storage", { skip: process.getuid?.() === 0 ? false : 'nee
 
   test('commits are read everywhere after a brick has restarted under their lock', async () => {
     await awaitFastWrites(hosts, 0);
-    const stale = await restartUnderLock(hosts, 3, async (file) => {
+    const isStale = await restartUnderLock(hosts, 3, async (file) => {
       assert.deepEqual(await reported(), [`/shared/${file}`]);
       assert.equal(await reported([0, 2]), null);
     });
-    assert.equal(stale, 0);
+    assert.equal(isStale, false);
     assert.equal(await reported(), null);
     await awaitFastWrites(hosts, 0);
   });
@@ -126,11 +126,11 @@ for k in range(40): os.unlink(f"storage/share/window-{k}")`;
   slowTest('control: the client of 0.5.0 reads old data in all three cases', async (t) => {
     await remountAll('0.5.0');
     t.after(() => remountAll());
-    const staleCommits = await restartUnderLock(hosts, 3);
+    const isStaleAfterRestart = await restartUnderLock(hosts, 3);
     const [turns] = await takeTurns(hosts, ['sqlite'], 200);
     const isStaleAfterLoss = await loseWriter(hosts);
-    t.diagnostic(JSON.stringify({ staleCommits, turns, isStaleAfterLoss }));
-    assert.deepEqual([staleCommits > 0, Number(turns?.stale) > 0, isStaleAfterLoss], [true, true, true]);
+    t.diagnostic(JSON.stringify({ isStaleAfterRestart, turns, isStaleAfterLoss }));
+    assert.deepEqual([isStaleAfterRestart, Number(turns?.stale) > 0, isStaleAfterLoss], [true, true, true]);
   });
 
   test('a brick that hangs is restarted, and the others are not', async () => {

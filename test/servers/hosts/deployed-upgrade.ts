@@ -54,7 +54,12 @@ export async function deployRelease(cluster: DeployedCluster, { commit }: Releas
 }
 
 /** Upgrades while a user works. The client keeps the URL, the token and the CA that the release gave it. */
-export async function checkUpgrade(cluster: DeployedCluster, client: JupyterClient, release: Release, t: TestContext): Promise<void> {
+export async function checkUpgrade(
+  cluster: DeployedCluster,
+  client: JupyterClient,
+  release: Release,
+  t: Pick<TestContext, 'diagnostic'>,
+): Promise<void> {
   const { site } = cluster;
   const hasShareCache = !['0.3.0', '0.4.0'].includes(release.version);
   const disruptive = async (): Promise<readonly string[]> => (await cluster.instances()).filter((line) => disruptiveUnits.test(line));

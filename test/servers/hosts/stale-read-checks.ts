@@ -35,11 +35,11 @@ export async function checkRestartUnderLock(cluster: DeployedCluster): Promise<v
     await cluster.systemctl(cluster.site.server(1), 'restart', 'share');
   await awaitConnections(hosts);
   await awaitFastWrites(hosts, 0);
-  const stale = await restartUnderLock(hosts, 1, async (file) => {
+  const isStale = await restartUnderLock(hosts, 1, async (file) => {
     const { isRedundant, problems } = await statusOf(cluster);
     assert.equal(isRedundant, false);
     assert.match(problems.join('\n'), new RegExp(`open on host1 lacks a replica.*/shared/${file}`));
   });
-  assert.equal(stale, 0);
+  assert.equal(isStale, false);
   await cluster.redundant();
 }

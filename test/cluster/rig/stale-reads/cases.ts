@@ -65,11 +65,11 @@ export async function awaitHeal(hosts: ShareHosts): Promise<void> {
 const createTable = ['create table t(n)', 'insert into t values (0)'];
 
 /**
- * Restarts a brick during a transaction of host 0. Resolves to the number of later commits that the brick's host reads stale.
+ * Restarts a brick during a transaction of host 0. Resolves to whether the brick's host misses one of the later commits.
  *
  * @param whileOpen runs before the connection is closed
  */
-export async function restartUnderLock(hosts: ShareHosts, commits: number, whileOpen?: (file: string) => Promise<void>): Promise<number> {
+export async function restartUnderLock(hosts: ShareHosts, commits: number, whileOpen?: (file: string) => Promise<void>): Promise<boolean> {
   const file = `${randomUUID()}.db`;
   await using writer = startProgram(hosts, 0);
   await using reader = startProgram(hosts, 1);
@@ -79,7 +79,6 @@ export async function restartUnderLock(hosts: ShareHosts, commits: number, while
   await awaitConnections(hosts);
   await writer.call('sql', file, 'commit');
   await whileOpen?.(file);
-  let stale = 0;
   for (let value = 1; value <= commits; value += 1) {
     // The reader returns to its own brick only when the delayed mark of the last commit has been set and healed.
     await delay(1_500);
@@ -87,9 +86,9 @@ export async function restartUnderLock(hosts: ShareHosts, commits: number, while
     await awaitHeal(hosts);
     await reader.call('sql', file, 'select n from t');
     await writer.call('sql', file, `update t set n = ${value}`);
-    if ((await reader.call('sql', file, 'select n from t')) !== value) stale += 1;
+    if ((await reader.call('sql', file, 'select n from t')) !== value) return true;
   }
-  return stale;
+  return false;
 }
 
 /** Cuts the power of a host that has synced a file while a brick was down. Resolves to whether that brick's host then reads old data. */
@@ -134,7 +133,8 @@ export interface Tally {
   readonly workload: Workload;
   accesses: number;
   stale: number;
-  errors: number;
+  /** The number of failed accesses, by their message. */
+  readonly errors: Record<string, number>;
   /** The successful writes of each host. */
   readonly writes: number[];
 }
@@ -156,9 +156,12 @@ async function keepTakingTurns(hosts: ShareHosts, tally: Tally, signal: AbortSig
     const rotated = [...programs.slice(turn % 3), ...programs.slice(0, turn % 3)];
     for (const [position, program] of (turn % 2 === 0 ? rotated : rotated.toReversed()).entries()) {
       const value = position === 0 ? turn : 0;
-      const seen = await access(program, tally.workload, file, value).catch(() => null);
-      tally[seen === null ? 'errors' : 'accesses'] += 1;
-      if (seen === null) continue;
+      const seen = await access(program, tally.workload, file, value).catch((error: Error) => error.message);
+      if (typeof seen === 'string') {
+        tally.errors[seen] = (tally.errors[seen] ?? 0) + 1;
+        continue;
+      }
+      tally.accesses += 1;
       if (seen < acknowledged) tally.stale += 1;
       if (value === 0) continue;
       acknowledged = value;
@@ -167,29 +170,44 @@ async function keepTakingTurns(hosts: ShareHosts, tally: Tally, signal: AbortSig
     }
     await delay(50);
   }
-  if (tally.workload !== 'sqlite') return;
+  if (tally.workload !== 'sqlite' || tally.stale > 0) return;
   assert.equal(await cleanup.use(startProgram(hosts, 0)).call('sql', file, 'pragma integrity_check'), 'ok');
 }
 
-/** Repeats a partial partition and a brick's restart, each time for other hosts, until each workload has that many accesses. */
-export async function takeTurns(hosts: ShareHosts, workloads: readonly Workload[], accesses: number): Promise<readonly Tally[]> {
-  const tallies = workloads.map((workload): Tally => ({ workload, accesses: 0, stale: 0, errors: 0, writes: [0, 0, 0] }));
+/** Adds up a count over the SQLite workloads. */
+export const sqliteTotal = (tallies: readonly Tally[], count: 'accesses' | 'stale'): number =>
+  tallies.reduce((sum, tally) => sum + (tally.workload === 'sqlite' ? tally[count] : 0), 0);
+
+/**
+ * Repeats a partial partition and a brick's restart, each time for other hosts, until SQLite has made that many accesses or a stale one.
+ * The workloads run at the same time, each on its own file.
+ */
+export async function takeTurns(
+  hosts: ShareHosts,
+  workloads: readonly Workload[],
+  accesses: number,
+  onRound?: (tallies: readonly Tally[]) => void,
+): Promise<readonly Tally[]> {
+  const tallies = workloads.map((workload): Tally => ({ workload, accesses: 0, stale: 0, errors: {}, writes: [0, 0, 0] }));
   const stop = new AbortController();
+  const hasFailed = (): boolean => stop.signal.aborted || sqliteTotal(tallies, 'stale') > 0;
   const injectFaults = async (): Promise<void> => {
-    for (let round = 0; !stop.signal.aborted && tallies.some((tally) => tally.accesses < accesses); round += 1) {
+    for (let round = 0; !hasFailed() && sqliteTotal(tallies, 'accesses') < accesses; round += 1) {
       await delay(2_000);
       await hosts.partition(round % 3, (round + 1) % 3);
       const before = tallies.flatMap(({ writes }) => writes);
       await delay(12_000);
       const haveAllWritten = (): boolean => tallies.flatMap(({ writes }) => writes).every((count, k) => count > (before[k] ?? 0) + 1);
-      await until('every host writes during the partition', haveAllWritten, 60_000, 200);
+      await until('every host writes during the partition', () => hasFailed() || haveAllWritten(), 60_000, 200);
       await hosts.reconnect();
+      if (hasFailed()) return;
       await awaitConnections(hosts);
       await delay(3_000);
       await hosts.killBrick(round % 3);
       await hosts.startBrick(round % 3);
       await awaitConnections(hosts);
       await delay(3_000);
+      onRound?.(tallies);
     }
   };
   const tasks = [injectFaults(), ...tallies.map((tally) => keepTakingTurns(hosts, tally, stop.signal))];

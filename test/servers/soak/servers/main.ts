@@ -1,18 +1,21 @@
-/** Runs scenarios on one deployment, and stops at the first failure. */
+/** Runs scenarios on one deployment, and continues after a failed one if the cluster recovers. */
 import { randomInt } from 'node:crypto';
 import { mkdtempSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { inspect } from 'node:util';
 import { Argument, InvalidArgumentError, Option, program } from 'commander';
 import { baseArchive } from '../../hosts/base.ts';
-import { lastRelease, prepareRelease } from '../../hosts/releases.ts';
+import { deployRelease } from '../../hosts/deployed-upgrade.ts';
 import { DeployedCluster } from '../../hosts/site/deployed-cluster.ts';
 import { prepareCheckout } from '../../hosts/site/prepare-checkout.ts';
 import { Site } from '../../hosts/site/site.ts';
 import { User } from '../../hosts/site/user.ts';
 import { interruptDeploy } from './changes.ts';
 import { purgeAndRestore } from './restore.ts';
-import { play, scenarios } from './scenarios.ts';
+import type { Stage } from './scenario.ts';
+import { play, revertFaults, scenarios } from './scenarios.ts';
+import { checkReleaseIsStale, staleRelease, upgradeAndRemount } from './storage.ts';
 
 function wholeNumber(text: string): number {
   if (!/^\d{1,9}$/.test(text)) throw new InvalidArgumentError('Expected a whole number.');
@@ -23,11 +26,18 @@ program
   .name('npm run soak --')
   .addArgument(new Argument('[scenario...]', 'default: all').choices([...scenarios.keys(), 'restore']))
   .addOption(new Option('--debian <release>', 'of the control hosts').choices(['12', '13']).default('12'))
-  .option('--seed <number>', 'for storage and mixed', wholeNumber, randomInt(1e6))
+  .option('--seed <number>', 'for storage, partition and mixed', wholeNumber, randomInt(1e6))
+  .addOption(new Option('--seeds <count>', 'for storage and partition').choices(['1', '2', '3']).default('3'))
   .option('--faults <number>', 'for mixed', wholeNumber, 25)
-  .option('--last-release', 'deploy the last release instead, to see a scenario fail on it')
+  .option('--control', `first deploy ${staleRelease.version}, check that it has stale reads, and upgrade it`)
   .parse();
-const { debian, seed, faults } = program.opts<{ debian: string; seed: number; faults: number }>();
+const { debian, seed, seeds, faults, control } = program.opts<{
+  debian: string;
+  seed: number;
+  seeds: string;
+  faults: number;
+  control?: true;
+}>();
 const isSelected = (name: string): boolean => program.args.length === 0 || program.args.includes(name);
 
 const log = (message: string): void => void process.stdout.write(`${new Date().toISOString().slice(11, 21)} ${message}\n`);
@@ -36,28 +46,46 @@ await prepareCheckout();
 if (isSelected('add-remove')) await baseArchive(13);
 const site = await Site.start(3, { debian: debian === '13' ? 13 : 12 });
 const cluster = new DeployedCluster(site);
+const failed: string[] = [];
+
+async function reportFailure(name: string, error: unknown): Promise<void> {
+  failed.push(name);
+  process.exitCode = 1;
+  log(`${name}: FAILED: ${inspect(error)}`);
+  const file = join(mkdtempSync(join(tmpdir(), 'regent-soak-')), 'journals.log');
+  writeFileSync(file, await cluster.journals(20_000));
+  log(`the journals are in ${file}`);
+}
+
 try {
-  if (program.getOptionValue('lastRelease') === true) cluster.launcher = join(await prepareRelease(lastRelease.commit), 'regent');
   log(`deploying to Debian ${debian}, seed ${seed}`);
-  if (isSelected('interrupted')) for (const unit of ['mesh', 'glusterd', 'daemon']) await interruptDeploy(cluster, site.server(2), unit);
-  await cluster.deploy();
+  if (isSelected('interrupted') && !control)
+    for (const unit of ['mesh', 'glusterd', 'daemon']) await interruptDeploy(cluster, site.server(2), unit);
+  await (control ? deployRelease(cluster, staleRelease) : cluster.deploy());
   await using client = await cluster.client();
-  const user = new User(site, client);
-  for (const [name, scenario] of scenarios) {
-    if (!isSelected(name)) continue;
-    await play(scenario, { site, cluster, client, user, seed, faultCount: faults, log: (message) => log(`${name}: ${message}`) });
-    log(`${name}: passed`);
+  const shared = { site, cluster, client, user: new User(site, client), seed, seedCount: Number(seeds), faultCount: faults };
+  const attempt = async (name: string, work: (stage: Stage) => Promise<void>): Promise<void> => {
+    try {
+      await work({ ...shared, log: (message) => log(`${name}: ${message}`) });
+      log(`${name}: passed`);
+    } catch (error) {
+      await reportFailure(name, error);
+      await revertFaults(cluster);
+    }
+  };
+  if (control) {
+    await attempt('control', checkReleaseIsStale);
+    await attempt('upgrade from the control', upgradeAndRemount);
   }
+  for (const [name, scenario] of scenarios) if (isSelected(name)) await attempt(name, (stage) => play(scenario, stage));
   // Last, because the client does not trust the restored cluster's certificate.
   if (isSelected('restore')) {
     await purgeAndRestore(cluster);
     log('restore: passed');
   }
 } catch (error) {
-  const file = join(mkdtempSync(join(tmpdir(), 'regent-soak-')), 'journals.log');
-  writeFileSync(file, await cluster.journals(20_000));
-  log(`FAILED; the journals are in ${file}`);
-  throw error;
+  await reportFailure('the run', error);
 } finally {
   await site.destroy();
 }
+if (failed.length > 0) log(`FAILED: ${failed.join(', ')}`);

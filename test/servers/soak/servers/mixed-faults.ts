@@ -51,7 +51,7 @@ const hostFaults: readonly Fault[] = [
   { name: '20 ms delay', inject: ({ site }) => site.network.setDelay(20), revert: ({ site }) => site.network.setDelay(0) },
 ];
 
-/** Each fault that affects the share, once for each of three seeds. */
+/** Each fault that affects the share, once for each seed. */
 export const storageFaults: Scenario = {
   checksFiles: true,
   async run(stage) {
@@ -61,7 +61,7 @@ export const storageFaults: Scenario = {
       { name: 'kill the storage client', inject: signal('KILL', 'share') },
       ...hostFaults.filter(({ name }) => name.startsWith('partition') || name === 'power cut'),
     ];
-    for (const seed of [stage.seed, stage.seed + 1, stage.seed + 2]) {
+    for (let { seed } = stage; seed < stage.seed + stage.seedCount; seed += 1) {
       const random = new Random(seed);
       const first = random.int(0, faults.length - 1);
       for (const fault of [...faults.slice(first), ...faults.slice(0, first)]) {

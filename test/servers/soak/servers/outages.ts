@@ -1,5 +1,7 @@
 /** Scenarios that need no operator. */
 import assert from 'node:assert/strict';
+import { setTimeout as delay } from 'node:timers/promises';
+import { Random } from '../../../../src/sim/random.ts';
 import { arrangeWorstHost } from '../../hosts/site/worst-host.ts';
 import type { Server } from '../../hosts/site/site.ts';
 import { until } from '../../../support/deadline.ts';
@@ -41,14 +43,17 @@ export const allHosts: Scenario = {
   },
 };
 
-/** The user can still reach the isolated host, which has the floating address and the old Jupyter. */
+/** The user can still reach the isolated host, which has the floating address and the old Jupyter. A seed varies the duration. */
 export const partition: Scenario = {
   checksFiles: true,
   async run(stage) {
-    const worst = await arrangeWorstHost(stage.cluster);
-    await stage.site.network.partition(worst.name);
-    await assertServesWithout(stage, worst);
-    await stage.site.network.heal();
+    for (let { seed } = stage; seed < stage.seed + stage.seedCount; seed += 1) {
+      const worst = await arrangeWorstHost(stage.cluster);
+      await stage.site.network.partition(worst.name);
+      await assertServesWithout(stage, worst);
+      await delay(new Random(seed).int(0, 5_000));
+      await stage.site.network.heal();
+    }
   },
 };
 

@@ -9,6 +9,8 @@ export interface Stage {
   readonly client: JupyterClient;
   readonly user: User;
   readonly seed: number;
+  /** The number of consecutive seeds for `storage` and `partition`. */
+  readonly seedCount: number;
   readonly faultCount: number;
   readonly log: (message: string) => void;
 }

@@ -1,3 +1,4 @@
+import type { DeployedCluster } from '../../hosts/site/deployed-cluster.ts';
 import { checkFilesDuring } from '../../hosts/site/file-workload.ts';
 import { describeExperience } from '../../hosts/site/user.ts';
 import { addAndRemoveHost, interruptedSwap, operatorCommands, redeploy, replaceHost, upgrade } from './changes.ts';
@@ -47,4 +48,13 @@ export async function play(scenario: Scenario, stage: Stage): Promise<void> {
   log(describeExperience(experience));
   scenario.check?.(experience);
   await cluster.verify();
+}
+
+/** Reverts the network, power and brick faults that a failed scenario has left. Rejects if the cluster does not recover. */
+export async function revertFaults(cluster: DeployedCluster): Promise<void> {
+  const { network, servers } = cluster.site;
+  await network.heal();
+  await network.setDelay(0);
+  await Promise.all(servers.map((server) => (server.host.isRunning ? cluster.systemctl(server, 'start', 'bricks') : server.host.boot())));
+  await cluster.redundant();
 }

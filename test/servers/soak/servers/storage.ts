@@ -1,43 +1,78 @@
 /** Scenarios for what hosts read after storage faults. */
 import assert from 'node:assert/strict';
 import { hostPaths } from '../../../../src/targets/servers/paths.ts';
-import { checkUnsyncedWrite, loseWriter, restartUnderLock, takeTurns } from '../../../cluster/rig/stale-reads/cases.ts';
+import {
+  awaitConnections,
+  awaitFastWrites,
+  checkUnsyncedWrite,
+  loseWriter,
+  restartUnderLock,
+  sqliteTotal,
+  takeTurns,
+} from '../../../cluster/rig/stale-reads/cases.ts';
 import { until } from '../../../support/deadline.ts';
+import { checkUpgrade, type Release } from '../../hosts/deployed-upgrade.ts';
 import { containerProcesses, killAll } from '../../hosts/site/container-processes.ts';
 import { shareHostsOf } from '../../hosts/stale-read-checks.ts';
-import type { Scenario } from './scenario.ts';
+import type { Scenario, Stage } from './scenario.ts';
+
+/** Runs the three cases, and resolves to whether each had a stale read. */
+async function findStaleReads({ cluster, log }: Stage): Promise<readonly boolean[]> {
+  const hosts = shareHostsOf(cluster);
+  log((await hosts.sh(0, 'glusterfs --version | sed -n 1p')).trim());
+  const isStaleAfterRestart = await restartUnderLock(hosts, 6);
+  log(`stale after a brick's restart under a lock: ${isStaleAfterRestart}`);
+  // The next case must begin with delayed marks, as on a healthy cluster.
+  await awaitFastWrites(hosts, 0);
+  const isStaleAfterLoss = await loseWriter(hosts);
+  log(`stale after the loss of the writer's host: ${isStaleAfterLoss}`);
+  await cluster.redundant();
+  const tallies = await takeTurns(hosts, ['sqlite', 'sqlite', 'sqlite'], 2_000, (soFar) =>
+    log(`${sqliteTotal(soFar, 'accesses')} accesses`),
+  );
+  log(`stale in turns: ${sqliteTotal(tallies, 'stale')} of ${sqliteTotal(tallies, 'accesses')} ${JSON.stringify(tallies)}`);
+  return [isStaleAfterRestart, isStaleAfterLoss, sqliteTotal(tallies, 'stale') > 0];
+}
 
 export const staleReads: Scenario = {
-  async run({ cluster, user, log }) {
-    const hosts = shareHostsOf(cluster);
+  async run(stage) {
     const check = async (): Promise<void> => {
-      const staleCommits = await restartUnderLock(hosts, 6);
-      await cluster.redundant();
-      const isStaleAfterLoss = await loseWriter(hosts);
-      await cluster.redundant();
-      await checkUnsyncedWrite(hosts);
-      await cluster.redundant();
-      const tallies = await takeTurns(hosts, ['sqlite', 'close'], 2_000);
-      log(JSON.stringify(tallies));
-      assert.deepEqual(
-        { staleCommits, isStaleAfterLoss, staleTurns: tallies[0]?.stale },
-        { staleCommits: 0, isStaleAfterLoss: false, staleTurns: 0 },
-      );
+      assert.deepEqual(await findStaleReads(stage), [false, false, false]);
+      await stage.cluster.redundant();
+      await checkUnsyncedWrite(shareHostsOf(stage.cluster));
     };
-    // The cases wait for an empty heal backlog, and one takes the share's quorum.
-    await user.pausesFor(check());
+    // The cases wait for an empty heal backlog, and two take the share's quorum.
+    await stage.user.pausesFor(check());
   },
 };
+
+/** The last release whose servers read old data. */
+export const staleRelease: Release = { commit: '1656fd76', version: '0.5.0' };
+
+/** Checks that each case finds a stale read on a deployment of that release. */
+export async function checkReleaseIsStale(stage: Stage): Promise<void> {
+  assert.deepEqual(await findStaleReads(stage), [true, true, true]);
+}
+
+/** Upgrades that deployment while a user works, and then replaces the release's storage clients. */
+export async function upgradeAndRemount({ site, cluster, log }: Stage): Promise<void> {
+  await using client = await cluster.client({ slowdown: 4 });
+  await cluster.redundant();
+  await checkUpgrade(cluster, client, staleRelease, { diagnostic: log });
+  for (const server of site.servers) await cluster.systemctl(server, 'restart', 'share');
+  await awaitConnections(shareHostsOf(cluster));
+}
 
 /** `deploy` must not restart a second brick under a connection that has already lost one. */
 export const lockedDeploy: Scenario = {
   async run({ site, cluster }) {
-    await restartUnderLock(shareHostsOf(cluster), 1, async (file) => {
+    const isStale = await restartUnderLock(shareHostsOf(cluster), 1, async (file) => {
       await site.server(3).host.sh(`echo >>${hostPaths(cluster.name).config}/glusterd.vol`);
-      const { exitCode, stderr } = await cluster.attempt('deploy', '--yes');
+      const { exitCode, stderr } = await cluster.attempt('deploy', '--yes', '--timeout', '30s');
       assert.notEqual(exitCode, 0);
       assert.match(stderr, new RegExp(`lacks a replica.*${file}`));
     });
+    assert.equal(isStale, false);
     assert.match(JSON.stringify((await cluster.deploy()).restarted), /glusterd/);
   },
 };
