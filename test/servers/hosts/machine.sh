@@ -11,12 +11,16 @@
 #   machine.sh enter PID COMMAND…  runs a command in the namespaces and cgroups of the host whose init is PID
 set -euo pipefail
 
-# Prints the process' cgroup folder in each mounted hierarchy.
+# Prints the process' cgroup folder in each mounted hierarchy. Every command on a host needs this, so it starts only one process.
 cgroups_of() {
-  local controllers path filter mount
+  local mounts controllers path type options mount
+  mounts=$(findmnt --noheadings --list --output FSTYPE,FS-OPTIONS,TARGET --types cgroup,cgroup2)
   while IFS=: read -r _ controllers path; do
-    if [ -z "$controllers" ]; then filter=(--types cgroup2); else filter=(--types cgroup --options "$controllers"); fi
-    if mount=$(findmnt --noheadings --first-only --output TARGET "${filter[@]}"); then echo "$mount${path%/}"; fi
+    while read -r type options mount; do
+      [[ ,$type,$options, == *,"${controllers:-cgroup2}",* ]] || continue
+      echo "$mount${path%/}"
+      break
+    done <<<"$mounts"
   done <"/proc/$1/cgroup"
 }
 
