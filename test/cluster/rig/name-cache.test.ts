@@ -170,6 +170,17 @@ function declareWriteBehindTests(cache: ShareCache): void {
     assert.equal(output, '4096000\n'.repeat(3));
   });
 
+  test('sends a single small write while the file stays open', async () => {
+    const program = `
+import os, sys, time
+os.write(os.open(sys.argv[1], os.O_WRONLY | os.O_CREAT), b"single")
+for _ in range(300):
+    if text := open(sys.argv[2]).read(): break
+    time.sleep(0.1)
+print(text)`;
+    assert.equal(await volume.run('python3', '-IBS', '-c', program, `${volume.shares[0]}/open`, `${volume.brick(0)}/open`), 'single\n');
+  });
+
   test('reports a write that fails later, through close or fsync', async () => {
     const program = `
 import os, signal, sys

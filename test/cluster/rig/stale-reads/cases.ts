@@ -184,7 +184,7 @@ export const sqliteTotal = (tallies: readonly Tally[], count: 'accesses' | 'stal
  */
 export async function takeTurns(
   hosts: ShareHosts,
-  workloads: readonly Workload[],
+  workloads: readonly ['sqlite', ...Workload[]],
   accesses: number,
   onRound?: (tallies: readonly Tally[]) => void,
 ): Promise<readonly Tally[]> {
