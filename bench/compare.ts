@@ -13,11 +13,13 @@ export interface Subject {
   readonly limits?: LimitName | undefined;
 }
 
+type Subjects = Readonly<Record<string, Subject>>;
+
 /** The measurements of one side in one round, by the key of their subject. */
 export type Sample = Readonly<Partial<Record<string, number>>>;
 
 export interface Workload<Side> {
-  readonly subjects: Readonly<Record<string, Subject>>;
+  readonly subjects: Subjects;
   readonly rounds: number;
   /** Sets a side up, and resolves to the function that measures one round on it. `cleanup` is disposed after the last round. */
   readonly prepare: (side: Side, cleanup: AsyncDisposableStack) => Promise<() => Promise<Sample>>;
@@ -42,9 +44,30 @@ export async function compare<Side>(
   [baseline, candidate]: readonly [Side, Side],
   limitsOf: (key: string) => LimitName | undefined,
 ): Promise<readonly Row[]> {
-  process.stderr.write(`  at ${Math.round(process.uptime())} s: ${rounds} rounds of ${Object.keys(subjects).join(', ')}\n`);
+  announce(subjects, rounds);
   await using cleanup = new AsyncDisposableStack();
   const [theirs = [], ours = []] = await takeTurns(rounds, [await prepare(baseline, cleanup), await prepare(candidate, cleanup)]);
+  return rowsOf(subjects, theirs, ours, limitsOf);
+}
+
+/** Runs all rounds of a workload on one side. */
+export async function sampleAlone<Side>({ subjects, rounds, prepare }: Workload<Side>, side: Side): Promise<readonly Sample[]> {
+  announce(subjects, rounds);
+  await using cleanup = new AsyncDisposableStack();
+  return (await takeTurns(rounds, [await prepare(side, cleanup)])).flat();
+}
+
+function announce(subjects: Subjects, rounds: number): void {
+  process.stderr.write(`  at ${Math.round(process.uptime())} s: ${rounds} rounds of ${Object.keys(subjects).join(', ')}\n`);
+}
+
+/** Builds one row per subject from the samples of the baseline and the candidate. */
+export function rowsOf(
+  subjects: Subjects,
+  theirs: readonly Sample[],
+  ours: readonly Sample[],
+  limitsOf: (key: string) => LimitName | undefined,
+): readonly Row[] {
   return Object.entries(subjects).map(([key, subject]) => {
     const valueOf = (sample: Sample): number => sample[key] ?? NaN;
     return comparedRow({ limits: limitsOf(key), ...subject }, theirs.map(valueOf), ours.map(valueOf));

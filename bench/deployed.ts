@@ -17,7 +17,7 @@ export async function withDeployment<T>(work: (deployed: Deployed) => Promise<T>
   await prepareCheckout();
   const site = await Site.start();
   try {
-    const cluster = new DeployedCluster(site, `${checkout === thisCheckout ? 'site' : 'base'}${process.pid.toString(36)}`);
+    const cluster = new DeployedCluster(site);
     cluster.launcher = join(checkout, 'regent');
     const startMs = performance.now();
     await cluster.deploy();

@@ -1,6 +1,6 @@
 /**
  * This checkout against the last release, or against the checkout that REGENT_BENCH_BASELINE names. Each side has a cluster on this
- * machine, and they take turns. REGENT_BENCH_PARTS selects the parts.
+ * machine. REGENT_BENCH_PARTS selects the parts.
  */
 import assert from 'node:assert/strict';
 import { existsSync } from 'node:fs';

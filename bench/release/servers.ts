@@ -1,5 +1,5 @@
-/** The parts of `release` that run on two deployments, each on three test hosts of its own. */
-import { compare, type Workload } from '../compare.ts';
+/** The parts of `release` that run on three test hosts. */
+import { rowsOf, sampleAlone, type Sample, type Workload } from '../compare.ts';
 import { withDeployment, type Deployed } from '../deployed.ts';
 import { meterOf } from '../everyday/server-meter.ts';
 import { saves } from '../everyday/workloads.ts';
@@ -43,12 +43,7 @@ const powerCuts: Workload<Deployed> = {
   // A round takes over a minute on each side.
   rounds: roundsOr(3),
   async prepare({ cluster, client }) {
-    return async () => {
-      const sample = await cutWorstHost(cluster, client);
-      // The host's recovery must not slow the other side.
-      await cluster.redundant();
-      return sample;
-    };
+    return () => cutWorstHost(cluster, client);
   },
 };
 
@@ -58,13 +53,14 @@ export const serverParts: ReadonlyMap<string, Workload<Deployed>> = new Map([
   ['servers-power-cut', powerCuts],
 ]);
 
-/** Deploys the baseline's checkout and this checkout, and runs the parts on them. */
-export function compareServers(baseline: string, parts: readonly Workload<Deployed>[]): Promise<readonly Row[]> {
-  const compareWith = (theirs: Deployed): Promise<readonly Row[]> =>
-    withDeployment(async (ours) => {
-      const rows: Row[] = [];
-      for (const part of parts) rows.push(...(await compare(part, [theirs, ours], () => 'release.noSlower')));
-      return rows;
-    });
-  return withDeployment(compareWith, baseline);
+/** Runs the parts on the baseline's checkout, and then on this one. Two deployments at once would saturate a machine with two cores. */
+export async function compareServers(baseline: string, parts: readonly Workload<Deployed>[]): Promise<readonly Row[]> {
+  const sampleParts = async (side: Deployed): Promise<readonly (readonly Sample[])[]> => {
+    const samples: (readonly Sample[])[] = [];
+    for (const part of parts) samples.push(await sampleAlone(part, side));
+    return samples;
+  };
+  const theirs = await withDeployment(sampleParts, baseline);
+  const ours = await withDeployment(sampleParts);
+  return parts.flatMap(({ subjects }, k) => rowsOf(subjects, theirs[k] ?? [], ours[k] ?? [], () => 'release.noSlower'));
 }
