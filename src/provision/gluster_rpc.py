@@ -10,9 +10,11 @@ CALL, REPLY = 0, 1
 # The program, its version and the procedure's number.
 Procedure = tuple[int, int, int]
 PING = (123451501, 1, 2)
+SET_VOLUME = (14398633, 2, 1)
 GET_VOLFILE = (14398633, 2, 2)
 VOLFILE_CHANGED = (52743234, 1, 1)
 PORT_OF_BRICK = (34123456, 1, 1)
+XATTROP = (1298437, 400, 33)
 
 _LAST_FRAGMENT = 1 << 31
 

@@ -8,7 +8,7 @@ run=$1 volume=$2 enter=$3
 # A timed read from an empty pipe sleeps without starting a process.
 exec {empty}<> <(:)
 
-glusterd=0 rounds=0 prepared_pid=0 unblocking_pid=0 probing_pid=0 brick='' brick_log=
+glusterd=0 rounds=0 prepared_pid=0 unblocking_pid=0 probing_pid=0 guard_pid=0 guard_round=0 brick='' brick_log=
 # By folder under RUN_FOLDER/gluster: `vols` is the brick, and `shd` the self-heal daemon.
 declare -A recorded_pid missed
 
@@ -69,6 +69,14 @@ probe_brick() {
   ((rounds % 4 == 0)) && [ ! -e "/proc/$probing_pid/exe" ] || return
   nsenter --net="/proc/$1/ns/net" setpriv --pdeathsig TERM python3 -BESs "${0%/*}/probe_brick.py" "$1" &
   probing_pid=$!
+}
+
+# The guard exits with its brick. One that keeps failing is restarted only every few rounds. It runs only on servers, whose clients can lack
+# different bricks. The file secure-access identifies a server.
+guard_heal() {
+  [ -e "$state/secure-access" ] && [ ! -e "/proc/$guard_pid/exe" ] && ((rounds >= guard_round)) || return
+  setpriv --pdeathsig TERM python3 -BESs "${0%/*}/guard_heal.py" "$1" "$volume" &
+  guard_pid=$! guard_round=$((rounds + 3))
 }
 
 # The process must stop with glusterd's systemd unit, and must survive a restart of this script's unit.
@@ -133,9 +141,11 @@ check() {
     [ "$kind" = vols ] || return
     prepare_brick "$pid" "$file"
     probe_brick "$pid"
+    guard_heal "$pid"
     return
   done
   [ -e "/proc/$probing_pid/exe" ] || probing_pid=0
+  [ -e "/proc/$guard_pid/exe" ] || guard_pid=0
   # Only the second miss in a row counts, because glusterd may be starting the process.
   if [ -z "${missed[$kind]}" ]; then
     missed[$kind]=yes

@@ -18,6 +18,7 @@ import {
   startProgram,
   takeTurns,
 } from './stale-reads/cases.ts';
+import { writeDuringHeal } from './stale-reads/heal-race.ts';
 
 describe("the servers' storage", { skip: process.getuid?.() === 0 ? false : 'needs root' }, () => {
   const cleanup = new AsyncDisposableStack();
@@ -68,6 +69,10 @@ describe("the servers' storage", { skip: process.getuid?.() === 0 ? false : 'nee
   test("synced data is read after the writer's host is lost while a brick is down", async () => {
     await awaitFastWrites(hosts, 0);
     assert.equal(await loseWriter(hosts), false);
+  });
+
+  test('a heal keeps a synced write that has missed its source', async () => {
+    assert.deepEqual(await writeDuringHeal(hosts), ['last', 'last', 'last']);
   });
 
   test('hosts that take turns read all synced data, under partial partitions and brick restarts', async (t) => {

@@ -17,6 +17,8 @@ export interface ShareHosts {
   /** The brick stays down until `startBrick`. */
   killBrick(host: number): Promise<void>;
   startBrick(host: number): Promise<void>;
+  /** Pauses or resumes the host's self-heal daemon. */
+  signalHealer(host: number, signal: 'STOP' | 'CONT'): Promise<void>;
   partition(one: number, other: number): Promise<void>;
   reconnect(): Promise<void>;
   cutPower(host: number): Promise<void>;
@@ -27,7 +29,7 @@ export const allHosts: readonly number[] = [0, 1, 2];
 
 interface Program extends AsyncDisposable {
   /** Calls a function of user.py. */
-  call(name: 'sql' | 'counter' | 'close', file: string, ...args: readonly (string | number)[]): Promise<number>;
+  call(name: 'sql' | 'counter' | 'lock' | 'overwrite_end' | 'close', file: string, ...args: readonly (string | number)[]): Promise<number>;
 }
 
 export function startProgram(hosts: ShareHosts, host: number): Program {
@@ -147,7 +149,10 @@ function access(program: Program, workload: Workload, file: string, value: numbe
 
 /** In each turn one host raises a counter, and then the others read it. */
 async function keepTakingTurns(hosts: ShareHosts, tally: Tally, signal: AbortSignal): Promise<void> {
-  const file = randomUUID();
+  // In a shared folder, another workload's changes could bring back a deleted journal: see "Remaining limits" in docs/storage.md.
+  const folder = randomUUID();
+  const file = `${folder}/counter`;
+  await hosts.sh(0, `mkdir ${hosts.share(0)}/${folder}`);
   await using cleanup = new AsyncDisposableStack();
   const programs = allHosts.map((host) => cleanup.use(startProgram(hosts, host)));
   if (tally.workload === 'sqlite') await programs[0]?.call('sql', file, ...createTable);
@@ -180,7 +185,7 @@ export const sqliteTotal = (tallies: readonly Tally[], count: 'accesses' | 'stal
 
 /**
  * Repeats a partial partition and a brick's restart, each time for other hosts, until SQLite has made that many accesses or a stale one.
- * The workloads run at the same time, each on its own file.
+ * The workloads run at the same time, each in its own folder.
  */
 export async function takeTurns(
   hosts: ShareHosts,

@@ -5,6 +5,7 @@ import json
 import os
 import sqlite3
 import sys
+import time
 from contextlib import suppress
 from typing import Any
 
@@ -36,6 +37,28 @@ def counter(path: str, value: int, ending: str) -> int:
     else:
         fcntl.lockf(file, fcntl.LOCK_UN)
     return seen
+
+
+def lock(path: str, operation: str) -> None:
+    """Locks or unlocks a file, which stays open."""
+    if path not in handles:
+        handles[path] = open(path, "w+b", 0)
+    fcntl.lockf(handles[path], getattr(fcntl, operation))
+
+
+def overwrite_end(path: str, replica: str, text: str) -> None:
+    """Waits until a heal has extended an empty replica. Then overwrites the end of the open file under a lock, and syncs it."""
+    deadline = time.monotonic() + 100
+    while not (size := os.path.getsize(replica)):
+        if time.monotonic() > deadline:
+            raise TimeoutError("no heal has started")
+        time.sleep(0.005)
+    lock(path, "LOCK_EX")
+    os.pwrite(handles[path].fileno(), text.encode(), size - len(text))
+    with open(replica, "rb") as copy:
+        if any(os.pread(copy.fileno(), 100, size - 200)):
+            raise ValueError("the heal has reached the end before the write")
+    os.fsync(handles[path])
 
 
 def close(path: str) -> None:

@@ -10,6 +10,7 @@ import {
   sqliteTotal,
   takeTurns,
 } from '../../../cluster/rig/stale-reads/cases.ts';
+import { writeDuringHeal } from '../../../cluster/rig/stale-reads/heal-race.ts';
 import { until } from '../../../support/deadline.ts';
 import { checkUpgrade, type Release } from '../../hosts/deployed-upgrade.ts';
 import { containerProcesses, killAll } from '../../hosts/site/container-processes.ts';
@@ -27,7 +28,7 @@ async function findStaleReads({ cluster, log }: Stage): Promise<readonly boolean
   const isStaleAfterLoss = await loseWriter(hosts);
   log(`stale after the loss of the writer's host: ${isStaleAfterLoss}`);
   await cluster.redundant();
-  const tallies = await takeTurns(hosts, ['sqlite', 'sqlite', 'sqlite'], 2_000, (soFar) =>
+  const tallies = await takeTurns(hosts, ['sqlite', 'sqlite', 'sqlite', 'sqlite', 'sqlite', 'sqlite'], 2_000, (soFar) =>
     log(`${sqliteTotal(soFar, 'accesses')} accesses`),
   );
   log(`stale in turns: ${sqliteTotal(tallies, 'stale')} of ${sqliteTotal(tallies, 'accesses')} ${JSON.stringify(tallies)}`);
@@ -37,6 +38,9 @@ async function findStaleReads({ cluster, log }: Stage): Promise<readonly boolean
 export const staleReads: Scenario = {
   async run(stage) {
     const check = async (): Promise<void> => {
+      assert.deepEqual(await writeDuringHeal(shareHostsOf(stage.cluster)), ['last', 'last', 'last']);
+      stage.log('a heal kept a concurrent write');
+      await awaitFastWrites(shareHostsOf(stage.cluster), 0);
       assert.deepEqual(await findStaleReads(stage), [false, false, false]);
       await stage.cluster.redundant();
       await checkUnsyncedWrite(shareHostsOf(stage.cluster));
