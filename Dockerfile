@@ -15,7 +15,7 @@ FROM ${BASE_IMAGE}
 RUN apt-get update \
   && DEBIAN_FRONTEND=noninteractive apt-get install --yes --no-install-recommends \
     bindfs ca-certificates conntrack containerd docker-cli docker.io e2fsprogs glusterfs-cli glusterfs-client glusterfs-server \
-    iproute2 ipset iptables kmod libatomic1 mmdebstrap mount nftables openssh-client openssl procps python3 python3-venv \
+    iproute2 ipset iptables kmod mmdebstrap mount nftables openssh-client openssl procps python3 python3-venv \
     restic runc runit util-linux \
   && apt-get clean \
   && rm -rf /var/lib/apt/lists/*
