@@ -7,6 +7,7 @@ import type { Verification } from '../../../../src/api/routes/diagnostics.ts';
 import { defaultSocketPath } from '../../../../src/api/socket-path.ts';
 import { hostPaths, unitName } from '../../../../src/targets/servers/paths.ts';
 import type { ClusterStatus } from '../../../../src/domain/monitoring/status.ts';
+import { limits } from '../../../../src/machines/limits.ts';
 import { type CommandResult } from '../../../../src/util/process.ts';
 import { until } from '../../../support/deadline.ts';
 import { daemonStatus } from '../daemon-status.ts';
@@ -104,10 +105,17 @@ export class DeployedCluster {
       const used = new Set(status.containers.map(({ agent }) => servers.find(({ name }) => name === agent)));
       return !used.has(undefined) && used.size === Math.min(servers.length, status.size) ? status : null;
     };
-    return await until('the cluster is healthy', poll, 150_000, 250).catch((cause: unknown) => {
-      const { state = 'no active daemon', waitingFor, containers, decisions } = status ?? {};
-      throw new Error(`not healthy: ${JSON.stringify({ state, waitingFor, containers, events: decisions?.slice(-8) })}`, { cause });
-    });
+    // After repeated faults, the daemon avoids a host for a while, and only then spreads the containers again.
+    const outlastDistrust = (cause: unknown): Promise<ClusterStatus> =>
+      status?.whole === true && status.state.includes('agents.distrusted')
+        ? until('the avoided host is used again', poll, limits.distrustMs, 1_000)
+        : Promise.reject(cause);
+    return await until('the cluster is healthy', poll, 150_000, 250)
+      .catch(outlastDistrust)
+      .catch((cause: unknown) => {
+        const { state = 'no active daemon', waitingFor, containers, decisions } = status ?? {};
+        throw new Error(`not healthy: ${JSON.stringify({ state, waitingFor, containers, events: decisions?.slice(-8) })}`, { cause });
+      });
   }
 
   /** Waits until any one server may fail again. */
