@@ -19,7 +19,7 @@ def jp_root_dir(notebooks):  # noqa: F811
 
 @pytest.fixture
 def jp_nbconvert_templates():
-    """No test converts a notebook, so the templates are not copied."""
+    """Skips the copy of the templates, which most tests do not need."""
 
 
 @pytest.fixture

@@ -1,6 +1,7 @@
 """The containers' current hostnames, from the table that the daemon writes (src/domain/containers/hosts-table.ts)."""
 
 import re
+import socket
 from pathlib import Path
 
 
@@ -16,3 +17,10 @@ def hostnames() -> dict[str, str]:
 def task_ids() -> dict[str, str]:
     """The task id by address and by hostname."""
     return {key: task_id for address, name, task_id in _entries() for key in (address, name)}
+
+
+def name_option() -> str:
+    """Returns " --name NAME" for a suggested command, or nothing in the default cluster."""
+    # A container's own hostname is its task id.
+    cluster = re.sub(r"-s\d+-g\d+-i\d+$", "", socket.gethostname())
+    return "" if cluster == "regent" else f" --name {cluster}"

@@ -2,14 +2,13 @@
 
 import json
 import math
-import re
-import socket
 from contextlib import suppress
 from datetime import UTC, datetime
 from pathlib import Path
 from typing import ClassVar
 
 from regent_checkpoint.memory import limit_bytes
+from regent_jupyter.container.hostnames import name_option
 from regent_jupyter.container.share import NOTEBOOK_DIR
 
 REPORTS = "/run/regent/jupyter/events.jsonl"
@@ -33,12 +32,9 @@ def out_of_memory_message() -> str:
     """Names the container's memory limit, and the command that raises it."""
     if (limit := limit_bytes()) is None:
         return "The kernel was killed because the host ran out of memory."
-    # A container's hostname is its task id.
-    cluster = re.sub(r"-s\d+-g\d+-i\d+$", "", socket.gethostname())
-    selector = "" if cluster == "regent" else f" --name {cluster}"
     return (
         f"The kernel was killed because memory ran out. Its container is limited to {limit >> 20} MiB, shared by all its kernels. "
-        f"Use less memory, or raise the limit with `./regent apply --mem {math.ceil(2 * limit / 2**30)}G{selector}` "
+        f"Use less memory, or raise the limit with `./regent apply --mem {math.ceil(2 * limit / 2**30)}G{name_option()}` "
         "(on servers, raise `mem` in the cluster file and deploy)."
     )
 

@@ -87,7 +87,7 @@ def main():
     from regent_jupyter.container import name_cache
     from regent_jupyter.data import routing as data_routing
     from regent_jupyter.logins import setup as logins
-    from regent_jupyter.server import hold, visibility, warm_up
+    from regent_jupyter.server import export, hold, visibility, warm_up
     from regent_jupyter.jobs import handlers as jobs_handlers
     from regent_jupyter.reports import handlers as reports_handlers
     from regent_kernels.server import setup
@@ -123,6 +123,7 @@ def main():
             regent_readiness.install(self)
             regent_status.install(self)
             dashboards.install(self)
+            export.install(self)
             setup.install(self)
             outputs_handlers.install(self)
             jobs_handlers.install(self)
