@@ -1,5 +1,5 @@
 /**
- * The node image with the suite's tools, built as `--requirements` builds it. A build prunes the other images of its cache, so this one has
+ * The suite's node images, built as `apply` builds them. A build prunes the other images of its cache, so each one has
  * a cache of its own, which shares the base layers with the usual cache through hard links.
  */
 import { existsSync, linkSync, mkdirSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
@@ -11,9 +11,9 @@ import { baseLocks, cacheDirectory, nodeImage, renewedFile, type NotebookPackage
 const lockFile = join(import.meta.dirname, 'requirements.txt');
 
 /** Returns the image's archive. The first call needs a package index, so make it outside a test's network namespace. */
-export async function provideCompatImage(): Promise<string> {
+export async function provideImage(name: string, packages: NotebookPackages): Promise<string> {
   const usual = cacheDirectory();
-  const cache = join(usual, 'compat');
+  const cache = join(usual, name);
   const { basePath, etcdPath } = nodeImage(usual);
   for (const file of [basePath, etcdPath, join(usual, 'image', renewedFile)]) {
     const link = join(cache, relative(usual, file));
@@ -23,12 +23,15 @@ export async function provideCompatImage(): Promise<string> {
   }
   rmSync(join(cache, 'python'), { force: true });
   symlinkSync('../python', join(cache, 'python'));
+  return (await buildImage(cache, (line) => process.stderr.write(`${name}: ${line}\n`), packages)).path;
+}
 
+/** Returns the archive of the image with the tools of docs/extensions.md. */
+export function provideCompatImage(): Promise<string> {
   // If one requirement has a hash, pip needs one for every dependency, including those that the base has.
   const locks = baseLocks('full').filter((lock) => !lock.endsWith('-build.txt'));
   const requirements = [...locks, lockFile].map((file) => readFileSync(file, 'utf8')).join('');
-  const packages: NotebookPackages = { kind: 'full', requirements };
-  return (await buildImage(cache, (line) => process.stderr.write(`compat: ${line}\n`), packages)).path;
+  return provideImage('compat', { kind: 'full', requirements });
 }
 
 if (import.meta.main) await provideCompatImage();

@@ -1,3 +1,4 @@
+import { until } from '../../support/deadline.ts';
 import type { Tab } from '../features/outputs/tab.ts';
 import type { World } from './world.ts';
 
@@ -18,4 +19,18 @@ export interface Tool {
 export async function runCell(tab: Tab, index: number): Promise<void> {
   await tab.cell(index).locator('.jp-InputPrompt').click();
   await tab.menu('Run', 'notebook:run-cell');
+}
+
+/** Clicks a format in the File menu's list of exports. */
+export async function chooseExport(tab: Tab, format: string): Promise<void> {
+  // JupyterLab asks for the formats once a notebook is open, and does not add them to a menu that is already open.
+  const item = tab.page.locator('.lm-Menu').getByText(format, { exact: true });
+  const isOffered = async (): Promise<boolean> => {
+    while ((await tab.page.locator('.lm-Menu').count()) > 0) await tab.page.keyboard.press('Escape');
+    await tab.page.getByRole('menuitem', { name: 'File', exact: true }).click();
+    await tab.page.locator('.lm-Menu').getByText('Save and Export Notebook As').click();
+    return item.isVisible();
+  };
+  await until(`the menu offers ${format}`, isOffered, 60_000, 500);
+  await item.click();
 }

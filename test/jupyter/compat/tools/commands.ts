@@ -1,9 +1,8 @@
 /** Tools that run as commands. */
 import assert from 'node:assert/strict';
 import { Notebook } from '../../features/outputs/notebook.ts';
-import { until } from '../../../support/deadline.ts';
 import { installSmallWheel } from '../../../support/small-wheel.ts';
-import type { Tool } from '../tool.ts';
+import { chooseExport, type Tool } from '../tool.ts';
 
 export const papermill: Tool = {
   name: 'papermill',
@@ -33,16 +32,7 @@ export const nbconvert: Tool = {
       assert.deepEqual(notebook.printed, [`total ${11 * round}\n`]);
 
       const tab = await world.open(notebook);
-      // JupyterLab asks for the formats once a notebook is open, and does not add them to a menu that is already open.
-      const html = tab.page.locator('.lm-Menu').getByText('HTML', { exact: true });
-      const isOffered = async (): Promise<boolean> => {
-        while ((await tab.page.locator('.lm-Menu').count()) > 0) await tab.page.keyboard.press('Escape');
-        await tab.page.getByRole('menuitem', { name: 'File', exact: true }).click();
-        await tab.page.locator('.lm-Menu').getByText('Save and Export Notebook As').click();
-        return html.isVisible();
-      };
-      await until('the menu offers HTML', isOffered, 60_000, 500);
-      await html.click();
+      await chooseExport(tab, 'HTML');
       // JupyterLab asks whether to sanitize the output, and then downloads the file in a new window.
       const [request] = await Promise.all([
         world.context.waitForEvent('request', (one) => one.url().includes('/nbconvert/html/')),
