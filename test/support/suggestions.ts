@@ -30,6 +30,9 @@ const foldersOf = {
 /** These create, damage, remove or re-key a cluster, or run for long. Each has its own cluster tests. */
 const notRun = /^(up|down|rig|run|gateway|service|image|(un)?deploy|restore|rotate|chaos|verify|inspect|apply --image)\b/;
 
+/** Only a cluster with logins or data folders suggests these, and the tested clusters have neither. */
+const needsFeature = /^(users forget-gateway|logs data)\b/;
+
 /** What these commands answer if nothing is wrong. To know that, they must have reached the daemon. */
 const nothingToDo = /nothing to recover|no rollout|cannot do that while its state is serving/;
 
@@ -47,7 +50,7 @@ export async function runSuggestions({ mode, selection, agent, run }: Subject): 
   const stream = { write: (text: string) => (printed = text) };
   const output = await selectedOutput(createOutput({ json: false, quiet: true, redraw: false }, stream, stream), selection, {});
   const commands = suggestionsIn(foldersOf[mode])
-    .filter((suggestion) => !notRun.test(suggestion))
+    .filter((suggestion) => !notRun.test(suggestion) && !needsFeature.test(suggestion))
     // Only a cluster that has a Docker engine suggests its log.
     .filter((suggestion) => suggestion !== 'logs docker' || process.env['REGENT_TEST_MESOS'] === undefined)
     .map((suggestion) =>

@@ -91,8 +91,9 @@ export function dataFolderTests(): void {
     assert.deepEqual([readFileSync(file, 'utf8'), statSync(file).uid, readdirSync(join(top, 'results'))], ['3,4\n', owner, ['sales.csv']]);
   });
 
-  test('status lists the folders', async () => {
+  test('status lists the folders, and logs knows their service', async () => {
     assert.ok((await regent('status')).includes(`\nData      ${top}/data sets, ${top}/results:rw\n`));
+    await regent('logs', 'data');
   });
 
   slowTest('a backup has a link to a folder but none of its files, and a restore names the setting that it omits', async (t) => {
