@@ -21,6 +21,7 @@ import { servicesFolder } from '../../../../src/targets/local/description.ts';
 import { isMountPoint } from '../../../../src/targets/local/mounts.ts';
 import { notebookMountOf } from '../../../../src/targets/local/notebook-dir/mount.ts';
 import { signalService } from '../../../../src/targets/local/services.ts';
+import { shareClients } from '../../../../src/targets/local/share-clients.ts';
 import { command } from '../../../../src/util/process.ts';
 import { until } from '../../../support/deadline.ts';
 import { slowTest } from '../../../support/extent.ts';
@@ -115,7 +116,7 @@ export function notebookDirTests(): void {
     await using jupyter = await openJupyter();
     const { id } = JSON.parse(String(await jupyter.request('POST', '/api/kernels', { path: '' })));
     await jupyter.runInKernel(id, 'file = open("open.txt", "w", buffering=1)');
-    signalService(servicesFolder(cluster), 'share-host', 'KILL');
+    for (const { service } of shareClients(cluster)) signalService(servicesFolder(cluster), service, 'KILL');
     await until(
       'the share is back',
       () =>
