@@ -7,7 +7,7 @@ import { slowdown, type Guest } from './guest.ts';
 import type { Stages } from './stages.ts';
 
 /** In the guest, so that a resumed run finds Jupyter's URL. */
-const upOutput = '/root/up.txt';
+export const upOutput = '/root/up.txt';
 
 export const regent = (guest: Guest, args: string): Promise<string> => guest.sh(`cd /opt/regent && ./regent ${args}`, 600_000);
 
@@ -19,10 +19,17 @@ export function leaderOf({ containers, leader }: ClusterStatus): ContainerStatus
   return container;
 }
 
-/** Asks the daemon's socket, because starting Node is slow under emulation. */
-export async function untilHealthy(guest: Guest, holds: (status: ClusterStatus) => boolean = () => true): Promise<ClusterStatus> {
+/**
+ * Waits until the cluster is healthy. It asks the daemon's socket, because starting Node is slow under emulation.
+ * @param root the root folder of a container in which the cluster runs
+ */
+export async function untilHealthy(
+  guest: Guest,
+  holds: (status: ClusterStatus) => boolean = () => true,
+  root = '',
+): Promise<ClusterStatus> {
   const probe = async (): Promise<ClusterStatus | null> => {
-    const { exitCode, stdout } = await guest.run('curl -sf --unix-socket /run/regent/regent/daemon.sock http://regent/v1/status');
+    const { exitCode, stdout } = await guest.run(`curl -sf --unix-socket ${root}/run/regent/regent/daemon.sock http://regent/v1/status`);
     const status = exitCode === 0 ? (JSON.parse(stdout) as ClusterStatus) : null;
     return status?.whole === true && holds(status) ? status : null;
   };

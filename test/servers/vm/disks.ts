@@ -55,7 +55,7 @@ async function packCheckout(copy: string, image: string, folders: Folders): Prom
   for (const [name, source] of Object.entries(folders)) await linkOrCopy(source, join(copy, '.cache', name));
   await command(
     'mke2fs',
-    ['-q', '-t', 'ext4', '-L', 'checkout', '-E', 'lazy_itable_init=0,lazy_journal_init=0', '-d', copy, image, '8G'],
+    ['-q', '-t', 'ext4', '-L', 'checkout', '-E', 'lazy_itable_init=0,lazy_journal_init=0', '-d', copy, image, '24G'],
     slow,
   );
   rmSync(copy, { recursive: true });

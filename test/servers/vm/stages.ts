@@ -59,7 +59,10 @@ export async function runStages(release: DebianRelease, stages: Stages, { varian
         await stage(guest);
         assert.doesNotMatch(await guest.sh('dmesg; journalctl --quiet _TRANSPORT=audit'), /apparmor="DENIED".*/);
       } catch (error) {
-        const logs = guest.sh('journalctl --lines=300; tail -n 100 /var/log/regent/*/*/current || true', 30_000);
+        const logs = guest.sh(
+          'journalctl --lines=300; tail -n 100 /var/{log/regent,lib/docker/volumes/regent_logs/_data}/*/*/current || true',
+          30_000,
+        );
         writeFileSync(join(folder, 'failure.log'), await logs.catch(String));
         t.diagnostic(`The guest's logs are in ${join(folder, 'failure.log')}`);
         throw error;

@@ -5,9 +5,9 @@ set -euo pipefail
 folder=$1 suite=$2 root=$1/root
 
 packages='apparmor curl dbus e2fsprogs ifupdown libpam-systemd linux-image-amd64 openssh-server systemd-container systemd-sysv udev
-  conntrack containerd docker.io glusterfs-cli glusterfs-client glusterfs-server iproute2 ipset iptables kmod libatomic1 mmdebstrap
+  conntrack containerd docker.io glusterfs-cli glusterfs-client glusterfs-server iproute2 ipset iptables kmod mmdebstrap
   mount nftables openssh-client procps python3 runc runit util-linux'
-[ "$suite" = bookworm ] || packages+=' docker-cli'
+[ "$suite" = bookworm ] || packages+=' docker-cli docker-compose'
 
 # The namespaces ensure that an interrupted build leaves no mount and no process.
 # shellcheck disable=SC2016 # mmdebstrap's shell expands the hook.

@@ -421,7 +421,7 @@ test('the vm suite installs QEMU, the node image and the page; the default run d
   for (const name of [/missing: .*mmdebstrap/, /missing: .*qemu-system-x86 qemu-utils/]) assert.match(stderr, name);
   assert.doesNotMatch((await checkout.run(['test'])).stderr, /qemu/);
   checkout.provideClusterTools();
-  for (const program of ['qemu-system-x86_64', 'qemu-img', 'mkfs.ext4']) checkout.program(program, '');
+  for (const program of ['qemu-system-x86_64', 'qemu-img', 'mkfs.ext4', 'systemd-nspawn', 'slirp4netns']) checkout.program(program, '');
   assert.match((await checkout.run(['test', 'vm'])).stderr, /installed the inspector's page[^]*installed the node image/);
 });
 
