@@ -1,5 +1,8 @@
 /** The hosts of a deployment in Calico's datastore, with a real etcd and the CNI plugin. */
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { createServer, request } from 'node:http';
+import type { AddressInfo } from 'node:net';
 import { after, before, test } from 'node:test';
 import { registerHost, type CalicoHost } from '../../src/adapters/calico/hosts.ts';
 import { createEtcdJsonClient } from '../../src/adapters/clients/etcd-json.ts';
@@ -31,6 +34,26 @@ test('registering the same hosts again writes nothing', async () => {
   const { revision } = await stored();
   await register(first, second);
   assert.equal((await stored()).revision, revision);
+});
+
+test('a registration outlasts elections in etcd, and ends at once on a refusal', async (t) => {
+  let requests = 0;
+  let status = 503;
+  const member = createServer((incoming, response) => {
+    if ([1, 4].includes(++requests)) response.writeHead(status).end(JSON.stringify({ message: 'etcdserver: not now' }));
+    else incoming.pipe(request(replay.url + incoming.url, { method: 'POST' }, (answer) => answer.pipe(response)));
+  }).listen(0, '127.0.0.1');
+  t.after(() => member.close().closeAllConnections());
+  await once(member, 'listening');
+  const network = { name: 'regent', hosts: [first, second], hostRange: '10.50.0.0/24', isVxlan: true };
+  const enableVxlan = () => registerHost([`http://127.0.0.1:${(member.address() as AddressInfo).port}`], network, first);
+  await enableVxlan();
+  assert.equal((await keysWith(/"vxlanMode":"Always"/)).length, 1);
+
+  requests = 0;
+  status = 400;
+  await assert.rejects(enableVxlan, /not now/);
+  assert.equal(requests, 1);
 });
 
 test('a replacement of the same name evicts all records of its predecessor and no others', async () => {

@@ -1,7 +1,8 @@
 /** Calico's records of a cluster's hosts. Each host has a Node and an IP pool of its own. */
 import { isDeepStrictEqual } from 'node:util';
-import { createEtcdJsonClient, type EtcdJsonClient, type EtcdServers, type KeyValue } from '../clients/etcd-json.ts';
+import { createEtcdJsonClient, isUnanswered, type EtcdJsonClient, type EtcdServers, type KeyValue } from '../clients/etcd-json.ts';
 import { isWithin } from '../../util/ipv4.ts';
+import { retry } from '../../util/wait.ts';
 import { assign, blockOf, emptyBlock, stringifyExact } from '../../protocols/calico/ipam.ts';
 import { ipamPrefix, resourceKey, resourcesOf, type Resource } from '../../protocols/calico/resources.ts';
 import { blockPrefix } from './collector.ts';
@@ -29,8 +30,12 @@ const baseOf = (cidr: string): string => cidr.replace(/[/-]\d+$/, '');
 const poolNameOf = ({ name }: CalicoNetwork, pool: string): string => `${name}-${baseOf(pool).replaceAll('.', '-')}`;
 const tunnelAddress = (host: CalicoHost): string => baseOf(host.pool);
 
-/** Adds or updates `host`, and deletes the records of former hosts. All hosts may do this at once. */
-export async function registerHost(servers: EtcdServers, network: CalicoNetwork, host: CalicoHost): Promise<void> {
+/** Adds or updates `host`, and deletes the records of former hosts. All hosts may do this at once. It outlasts elections in etcd. */
+export function registerHost(servers: EtcdServers, network: CalicoNetwork, host: CalicoHost): Promise<void> {
+  return retry(() => writeRecords(servers, network, host), 60_000, 500, isUnanswered);
+}
+
+async function writeRecords(servers: EtcdServers, network: CalicoNetwork, host: CalicoHost): Promise<void> {
   const etcd = createEtcdJsonClient(servers, 10_000);
   const datastore = createCalicoDatastore(servers, 10_000);
   await evictFormerHosts(etcd, network);

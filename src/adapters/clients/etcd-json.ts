@@ -40,6 +40,12 @@ export class EtcdError extends Error {
   }
 }
 
+/** Whether the error, or one of its causes, means that etcd did not respond or had no leader. */
+export function isUnanswered(error: unknown): boolean {
+  if (error instanceof EtcdError) return error.refusal === null || error.isUnavailable;
+  return error instanceof Error && isUnanswered(error.cause);
+}
+
 export interface KeyValue {
   readonly key: string;
   readonly value: string;

@@ -1,6 +1,6 @@
 /** Waits for a service, and explains from the logs why it did not become ready. */
 import { join } from 'node:path';
-import { EtcdError } from '../../adapters/clients/etcd-json.ts';
+import { isUnanswered } from '../../adapters/clients/etcd-json.ts';
 import { MachineError } from '../../domain/errors.ts';
 import { isWorking, pollWhileProgressing } from '../../util/progress-wait.ts';
 import { clusterPids } from './cgroups.ts';
@@ -41,11 +41,6 @@ export async function retryUnanswered<T>(cluster: Logged, step: () => Promise<T>
   );
   if (outcome.status === 'rejected') throw outcome.reason;
   return outcome.value;
-}
-
-function isUnanswered(error: unknown): boolean {
-  if (error instanceof EtcdError) return error.refusal === null || error.isUnavailable;
-  return error instanceof Error && isUnanswered(error.cause);
 }
 
 /** @throws {MachineError} with the service's last log lines, at the deadline or as soon as the service cannot be executed */
