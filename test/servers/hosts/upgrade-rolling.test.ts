@@ -11,11 +11,12 @@ import type { UpgradePlan } from '../../../src/targets/operations/upgrade-plan.t
 import type { FileVersion } from '../../../src/targets/ssh/versions.ts';
 import { shellQuote } from '../../../src/util/shell.ts';
 import { until } from '../../support/deadline.ts';
+import { slowTest } from '../../support/extent.ts';
 import { installSmallWheel } from '../../support/small-wheel.ts';
 import { HostedCluster, tasksOf } from './hosted-cluster.ts';
 import { assertWorkKept, leaveWork } from './notebook-work.ts';
 import { lastRelease, prepareRelease, releaseCommits } from './releases.ts';
-import { assertNoRequestFails, assertRuns } from './rolling-upgrade.ts';
+import { assertNoRequestFails, assertRollsBack, assertRuns, withEdit } from './rolling-upgrade.ts';
 import { TestHost, thisCheckout } from './test-host.ts';
 
 const releases = [{ commit: '27ab5502', version: '0.3.0' }, { commit: '48c385b3', version: '0.4.0' }, lastRelease] as const;
@@ -91,6 +92,16 @@ function upgradeTests({ commit, version: released }: (typeof releases)[number]):
     }
   }
 
+  if (commit === lastRelease.commit)
+    slowTest('a failed upgrade returns every service to the release and its Node', () =>
+      withEdit(
+        cluster,
+        'src/gateway/main.ts',
+        () => "throw new Error('broken gateway');\n",
+        () => assertRollsBack(cluster, /broken gateway/),
+      ),
+    );
+
   test('it is upgraded without a failed request', async () => {
     const plan = JSON.parse(await cluster.run('upgrade', '--dry-run', '--json')) as UpgradePlan;
     assert.equal(plan.strategy, 'rolling');
@@ -121,6 +132,16 @@ function upgradeTests({ commit, version: released }: (typeof releases)[number]):
   if (!is030) test('its kernel has its variables, and its notebook its outputs', () => assertWorkKept(cluster, kernelId));
 
   if (!is030) test('its earlier versions and deleted files can be restored', () => assertHistoryKept('upgraded'));
+
+  if (commit === lastRelease.commit)
+    slowTest("the release's command downgrades it, and it is upgraded again", async () => {
+      for (const checkout of [await prepareRelease(commit), thisCheckout]) {
+        cluster.launcher = join(checkout, 'regent');
+        await cluster.run('upgrade');
+        await assertDataKept();
+        await assertRuns(cluster, (await cluster.status()).commandVersion);
+      }
+    });
 
   test('it keeps running when its systemd unit is installed and removed', async () => {
     const before = await cluster.status();
