@@ -21,12 +21,14 @@ export async function buildComposeEngine(): Promise<string> {
   mkdirSync(parent, { recursive: true });
   await using cleanup = new AsyncDisposableStack();
   const host = await startDockerHost(cleanup);
-  await asUser(host, 'docker compose create --build; docker compose down; docker builder prune --all --force');
+  await asUser(host, 'docker compose create --build');
+  const cached = globSync(join(cacheDirectory(), '{bin,image,etcd-*.tar}'));
+  await command('cp', ['--archive', ...cached, host.path('/var/lib/docker/volumes/regent_cache/_data')], { timeoutMs: 600_000 });
+  // The host's checkout has other file modes, so its node image has another top layer.
+  await asUser(host, 'docker compose run --rm -T regent image; docker compose down; docker builder prune --all --force');
   await host.shutDown();
   const partial = `${folder}.partial`;
   await linkOrCopy(host.path('/var/lib/docker'), partial);
-  const cached = globSync(join(cacheDirectory(), '{bin,image,etcd-*.tar}'));
-  await command('cp', ['--archive', '--link', ...cached, join(partial, 'volumes/regent_cache/_data')]);
   renameSync(partial, folder);
   return folder;
 }
