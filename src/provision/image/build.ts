@@ -14,6 +14,7 @@ import { basename, dirname, join } from 'node:path';
 
 import { MachineError } from '../../domain/errors.ts';
 import { planArchive } from './archive.ts';
+import { requireCpuForNumpy } from './cpu-level.ts';
 import { buildDebianLayer } from './debian-layer.ts';
 import { provideEtcd } from './etcd-layer.ts';
 import { buildExtension } from './extension.ts';
@@ -69,6 +70,7 @@ export async function buildImage(
 /** Builds etcd and the base, if they are missing. This needs no npm module, so the launcher runs it beside its other steps. */
 async function buildLowerLayers(cache: string, log: (line: string) => void, packages: NotebookPackages, renewed?: string): Promise<void> {
   const image = nodeImage(cache, packages, renewed);
+  if (!image.exists && packages.kind === 'full') requireCpuForNumpy();
   await mkdir(dirname(image.path), { recursive: true });
   await settleAll([
     provideEtcd(cache, image.etcdPath, log, renewed !== undefined),
