@@ -1,18 +1,19 @@
-import { existsSync, statSync } from 'node:fs';
-import { MachineError } from '../../domain/errors.ts';
-import { nodeImage } from '../../provision/image/image.ts';
+import { statSync } from 'node:fs';
+import { defaultPackages } from '../../provision/image/image.ts';
+import { provideImage } from '../../provision/image/provide.ts';
 import type { Options } from '../../config/options.ts';
 import { printResult, type Output } from '../../util/output.ts';
 import { daysSince } from '../../provision/image/age.ts';
 
 type ImageOptions = Options & { readonly config?: string };
 
-/** Prints the node image's tag and path. The launcher has already built or renewed the default image. */
+/** Builds the node image if it is missing, and prints its tag and path. The launcher handles `--renew`. */
 export async function image(options: ImageOptions, output: Output): Promise<number> {
   const { config } = options;
   const { tag, path, basePath } =
-    config !== undefined ? await (await import('../../targets/servers/workstation/image.ts')).buildImageFor(config) : nodeImage();
-  if (!existsSync(path)) throw new MachineError('the node image is not built yet', { next: '`./regent image` builds it.' });
+    config !== undefined
+      ? await (await import('../../targets/servers/workstation/image.ts')).buildImageFor(config)
+      : await provideImage(undefined, defaultPackages, (_, work) => work());
   const made = statSync(basePath).mtime;
   printResult(output, { tag, path, made }, `${tag}, ${describeAge(made)}\n${path}`);
   return 0;

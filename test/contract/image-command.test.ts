@@ -1,0 +1,19 @@
+import assert from 'node:assert/strict';
+import { linkSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { cacheDirectory, nodeImage } from '../../src/provision/image/image.ts';
+import { imageArchive } from '../../src/provision/image/provide.ts';
+import { installationRoot } from '../../src/util/installation.ts';
+import { command } from '../../src/util/process.ts';
+
+// The launcher's stamp does not change if the archive is deleted, or if a source's mode changes the tag.
+test('`image` builds an archive that the launcher takes for built', { skip: process.getuid?.() !== 0 && 'needs root' }, async (t) => {
+  const cache = mkdtempSync(join(cacheDirectory(), 'image-command-'));
+  t.after(() => rmSync(cache, { recursive: true }));
+  mkdirSync(join(cache, 'image'));
+  for (const layer of ['basePath', 'etcdPath'] as const) linkSync(nodeImage()[layer], nodeImage(cache)[layer]);
+  const regent = [`REGENT_CACHE=${cache}`, process.execPath, join(installationRoot, 'src/cli/main.ts')];
+  const { tag, path } = JSON.parse(await command('env', [...regent, 'image', '--json'], { timeoutMs: 500_000 })) as Record<string, string>;
+  assert.equal(imageArchive(String(path)).tag, tag);
+});
