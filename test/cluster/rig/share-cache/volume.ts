@@ -113,7 +113,17 @@ export async function createVolume(cleanup: AsyncDisposableStack, shareCache: Sh
     async heal(): Promise<void> {
       await sh(`gluster --mode=script volume set ${volume} self-heal-daemon on`);
       const pending = `find ${root}/brick?/.glusterfs/indices/xattrop -type f ! -name 'xattrop-*'`;
-      await eventually('the bricks are healed', `[ -z "$(${pending})" ] || { gluster volume heal ${volume}; sleep 1; false; }`);
+      await eventually('the bricks are healed', `[ -z "$(${pending})" ] || { gluster volume heal ${volume}; sleep 1; false; }`).catch(
+        async (cause: unknown) => {
+          const report = await sh(`
+            set +e; exec 2>&1
+            for id in $(${pending} -printf '%f\\n' | sort -u); do
+              handles=${root}/brick?/.glusterfs/\${id:0:2}/\${id:2:2}/$id; ls -l $handles; getfattr -d -m . -e hex $handles
+            done
+            gluster volume heal ${volume} info; tail /var/log/glusterfs/glustershd.log`);
+          throw new Error(`the heal is stuck:\n${report}`, { cause });
+        },
+      );
       await sh(`gluster --mode=script volume set ${volume} self-heal-daemon off`);
     },
   };
