@@ -20,7 +20,7 @@ export async function drain(options: Options, output: Output, [agent = '']: read
   const until = untilMoved(cluster.api, timeoutMs, output);
   await until((status) => {
     const left = status.containers.filter((container) => container.agent === agent && container.state !== 'wanted');
-    const lines = left.map(({ name, taskId, state }) => `  ${name ?? taskId} is still on ${agent}: ${state}\n`);
+    const lines = left.map(({ name, taskId }) => `  ${name ?? taskId} is still on ${agent}\n`);
     if (!output.quiet) for (const line of lines) if (!shown.includes(line)) output.err(line);
     shown = lines;
     return left.length === 0 && isOperational(status);
