@@ -24,13 +24,17 @@ const countedSaves: Workload<Deployed> = {
   },
 };
 
+/** Saves a file and runs a cell. On a new cluster, the first of each also create their folders on the share. */
+async function warmUp(client: Deployed['client']): Promise<void> {
+  await client.save('bench.txt', 'before the first fault');
+  await client.assertCellRuns();
+}
+
 const killedLeaders: Workload<Deployed> = {
   subjects: { failover: { what: 'Servers: a killed leader, until a save and a cell succeed', limits: 'release.serverFailover' } },
   rounds: roundsOr(6),
   async prepare({ cluster, client }) {
-    // The first save and the first kernel of a new cluster also create their folders on the share.
-    await client.save('bench.txt', 'before the first kill');
-    await client.assertCellRuns();
+    await warmUp(client);
     return async () => ({ failover: await killLeader(client, () => cluster.healthy()) });
   },
 };
@@ -41,8 +45,9 @@ const powerCuts: Workload<Deployed> = {
     voters: { what: 'Servers: a power cut, until three voters' },
   },
   // A round takes over a minute on each side.
-  rounds: roundsOr(3),
+  rounds: roundsOr(6),
   async prepare({ cluster, client }) {
+    await warmUp(client);
     return () => cutWorstHost(cluster, client);
   },
 };
