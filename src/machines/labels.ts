@@ -27,7 +27,7 @@ const shortenWait = 'To interrupt them sooner, repeat the command with a shorter
 const seeStorage = 'Check `./regent logs share`, and that the user regent can write to /shared/notebooks.';
 
 export const clusterLabels = {
-  takingCharge: waiting('acquiring the lease', "the lease, which a previous daemon may still hold", seeInfraEtcd),
+  takingCharge: waiting('acquiring the lease', 'the lease, which a previous daemon may still hold', seeInfraEtcd),
   loading: waiting('loading', 'the infra etcd to return the cluster state', seeInfraEtcd),
   pausing: waiting('pausing', 'the infra etcd to store the pause', seeInfraEtcd),
   paused: waiting(
