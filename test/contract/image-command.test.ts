@@ -6,9 +6,10 @@ import { cacheDirectory, nodeImage } from '../../src/provision/image/image.ts';
 import { imageArchive } from '../../src/provision/image/provide.ts';
 import { installationRoot } from '../../src/util/installation.ts';
 import { command } from '../../src/util/process.ts';
+import { noNode } from './ports/real-node.ts';
 
 // The launcher's stamp does not change if the archive is deleted, or if a source's mode changes the tag.
-test('`image` builds an archive that the launcher takes for built', { skip: process.getuid?.() !== 0 && 'needs root' }, async (t) => {
+test('`image` builds an archive that the launcher takes for built', { skip: noNode }, async (t) => {
   const cache = mkdtempSync(join(cacheDirectory(), 'image-command-'));
   t.after(() => rmSync(cache, { recursive: true }));
   mkdirSync(join(cache, 'image'));

@@ -1,6 +1,9 @@
 import { statSync } from 'node:fs';
-import { defaultPackages } from '../../provision/image/image.ts';
+import { MachineError } from '../../domain/errors.ts';
+import { defaultPackages, nodeImage, type NodeImage } from '../../provision/image/image.ts';
 import { provideImage } from '../../provision/image/provide.ts';
+import { isCommandInCopy } from '../../provision/versions/manifest.ts';
+import { runQuietly } from '../../util/phase.ts';
 import type { Options } from '../../config/options.ts';
 import { printResult, type Output } from '../../util/output.ts';
 import { daysSince } from '../../provision/image/age.ts';
@@ -13,10 +16,20 @@ export async function image(options: ImageOptions, output: Output): Promise<numb
   const { tag, path, basePath } =
     config !== undefined
       ? await (await import('../../targets/servers/workstation/image.ts')).buildImageFor(config)
-      : await provideImage(undefined, defaultPackages, (_, work) => work());
+      : await provideDefaultImage();
   const made = statSync(basePath).mtime;
   printResult(output, { tag, path, made }, `${tag}, ${describeAge(made)}\n${path}`);
   return 0;
+}
+
+async function provideDefaultImage(): Promise<NodeImage> {
+  const built = nodeImage();
+  if (built.exists) return built;
+  if (process.getuid?.() !== 0 || isCommandInCopy())
+    throw new MachineError('the node image is not built yet', {
+      next: 'Run this command as root, from a checkout or the installed package.',
+    });
+  return await provideImage(undefined, defaultPackages, runQuietly);
 }
 
 const describeAge = (made: Date): string => `built on ${made.toISOString().slice(0, 10)} (${daysSince(made)} days ago)`;

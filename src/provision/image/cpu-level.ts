@@ -11,6 +11,6 @@ export function requireCpuForNumpy(cpuinfo: string = tryRead('/proc/cpuinfo') ??
   const missing = requiredFlags.filter((flag) => !flags.includes(flag));
   if (missing.length > 0)
     throw new MachineError(`cannot build the node image: NumPy needs an x86-64-v2 CPU, but this one lacks ${missing.join(', ')}`, {
-      next: 'In a virtual machine, set the CPU type to "host" or to x86-64-v2 or later. `up --notebook minimal` needs no NumPy.',
+      next: 'In a virtual machine, set the CPU type to "host". To do without NumPy, pass `--notebook minimal` to every `up`.',
     });
 }
