@@ -27,6 +27,20 @@ markers: Any = importlib.import_module("pip._vendor.packaging.markers")
 environment = {**markers.default_environment(), **MARKERS}
 markers.default_environment = environment.copy
 
+# Before 23.3, pip scans the list of the target's tags for every file on an index page, which takes half of the download's CPU time.
+if hasattr(importlib.import_module("pip._internal.models.target_python").TargetPython, "get_tags"):
+    finder: Any = importlib.import_module("pip._internal.index.package_finder")
+    target_tags: set[object] = set()
+
+    class Wheel(finder.Wheel):
+        def supported(self, tags: list[object]) -> bool:
+            """Return whether the wheel has one of the target's tags, which are the same in every call."""
+            if not target_tags:
+                target_tags.update(tags)
+            return super().supported(target_tags)
+
+    finder.Wheel = Wheel
+
 sys.argv[1:1] = [
     "download",
     "--quiet",
