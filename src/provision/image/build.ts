@@ -121,14 +121,15 @@ async function packArchive(cache: string, image: NodeImage, renewed: string | un
   await inTemporaryFolder(cache, async (folder) => {
     const rootfs = join(folder, 'rootfs');
     await cp(rootfsDirectory, rootfs, { recursive: true, verbatimSymlinks: true });
-    await installWheel(image.basePath, rootfs, folder);
+    const lowerTars = [image.basePath, image.debianPath, image.etcdPath, image.addedPath].filter((tar) => tar !== null);
+    const lowerDigests = Promise.all(lowerTars.map((tar) => sha256(tar)));
+    await settleAll([installWheel(image.basePath, rootfs, folder), lowerDigests]);
     await buildExtension(rootfs);
     await copyReportScripts(rootfs);
-    await packLayer(rootfs, join(folder, 'rootfs.tar'));
-    const tars = [image.basePath, image.debianPath, image.etcdPath, image.addedPath, join(folder, 'rootfs.tar')].filter(
-      (tar) => tar !== null,
-    );
-    const digests = await Promise.all(tars.map((tar) => sha256(tar)));
+    const topTar = join(folder, 'rootfs.tar');
+    await packLayer(rootfs, topTar);
+    const tars = [...lowerTars, topTar];
+    const digests = [...(await lowerDigests), await sha256(topTar)];
     const { layers, texts } = planArchive({
       tag: image.tag,
       digests,

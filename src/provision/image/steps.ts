@@ -1,6 +1,6 @@
 /** Runs the steps of an image build: temporary folders, child processes, download retries and progress lines. */
 import { spawn, execFile } from 'node:child_process';
-import { chmod, mkdir, mkdtemp, rm } from 'node:fs/promises';
+import { chmod, mkdir, mkdtemp } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { promisify } from 'node:util';
@@ -21,7 +21,8 @@ export async function inTemporaryFolder(cache: string, work: (folder: string) =>
     await chmod(folder, 0o755);
     await work(folder);
   } finally {
-    await rm(folder, { recursive: true, force: true });
+    // Node's `rm` takes several times as long for an unpacked image.
+    await run('rm', ['-rf', '--', folder]);
   }
 }
 
