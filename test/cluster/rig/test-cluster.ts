@@ -7,6 +7,7 @@ import { before, describe } from 'node:test';
 import { isDeepStrictEqual } from 'node:util';
 import { isOperational, type ClusterStatus } from '../../../src/domain/monitoring/status.ts';
 import { readStatusOf } from '../../../src/targets/local/access/api.ts';
+import { readDescription } from '../../../src/targets/local/description.ts';
 import { tryCommand, type CommandResult } from '../../../src/util/process.ts';
 import { clusterName } from '../../support/cluster-name.ts';
 import { until } from '../../support/deadline.ts';
@@ -61,7 +62,8 @@ export async function startCluster(options: readonly string[]): Promise<void> {
 /** Reuses the running cluster if it can. One that a failed test has left broken is replaced, so that later topics do not fail too. */
 async function useCluster(options: readonly string[]): Promise<void> {
   if (currentOptions !== null) {
-    if ((await healthy().catch(() => null)) === null) await regent('down', '--purge', '--force');
+    const isDown = readDescription(name) === null;
+    if (isDown || (await healthy().catch(() => null)) === null) await regent('down', '--purge', '--force');
     else if (isDeepStrictEqual(currentOptions, options)) return;
     else await regent('down');
   }
