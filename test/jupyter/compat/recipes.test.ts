@@ -1,4 +1,7 @@
-/** Follows docs/recipes.md and docs/dashboards.md: builds one image with the pages' packages, and runs their code behind a gateway. */
+/**
+ * Follows docs/recipes.md and docs/dashboards.md: builds one image with the pages' packages, and runs their code behind a gateway.
+ * `REGENT_PICTURES=1` saves the manual's screenshot.
+ */
 import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -11,6 +14,7 @@ import { isInNamespace, rerunInNamespace } from '../../contract/namespace.ts';
 import { noNode } from '../../contract/ports/real-node.ts';
 import { TestEtcd } from '../../contract/servers.ts';
 import { until } from '../../support/deadline.ts';
+import { savePicture } from '../../support/pictures.ts';
 import { KernelClient } from '../features/kernels/client.ts';
 import { Fleet, token } from '../features/kernels/fleet.ts';
 import { Tab } from '../features/outputs/tab.ts';
@@ -127,10 +131,12 @@ print(*(page.extract_text() for page in pages), "images:", sum(len(page.images) 
   test("Gradio's form calls a function in the kernel", async () => {
     await python.run('%env GRADIO_ANALYTICS_ENABLED=False');
     assert.match(await python.run(codeOf('Gradio')), /Running on local URL/);
+    await page.setViewportSize({ width: 900, height: 320 });
     await openDashboard('Gradio');
     await page.getByLabel('name').fill('Regent');
     await page.getByRole('button', { name: 'Submit' }).click();
     await until('the greeting appears', async () => (await page.getByLabel('output').inputValue()) === 'Hello, Regent', 60_000, 200);
+    await savePicture(page, 'dashboard', { animations: 'disabled' });
   });
 
   // This comes last, because the gateway's route does not follow the move.

@@ -1,6 +1,5 @@
-/** The gateway's pages in Chromium. `REGENT_PICTURES=1` saves the manual's screenshot. */
+/** The gateway's pages in Chromium. `REGENT_PICTURES=1` saves the manual's screenshots. */
 import assert from 'node:assert/strict';
-import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import type { Browser, Page } from 'playwright-core';
 import { password } from '../../../jupyter/features/users/client.ts';
@@ -9,6 +8,7 @@ import { clickInMail, logIn, newPage, openOfflineBrowser } from '../../../jupyte
 import { startOidcProvider } from '../../../jupyter/features/users/providers.ts';
 import type { World } from '../../../jupyter/features/users/world.ts';
 import { until } from '../../../support/deadline.ts';
+import { savePicture } from '../../../support/pictures.ts';
 import { recipe, type Internet } from './internet.ts';
 import { keycloakFolder, startKeycloak } from './keycloak.ts';
 import { roleOf } from './scripted-provider.ts';
@@ -29,6 +29,7 @@ export function browserTests(world: World, internet: Internet): void {
   async function beginSignOn(url: string): Promise<Page> {
     const page = await newPage(browser);
     await page.goto(`${url}login/account`);
+    await savePicture(page, 'single-sign-on', { clip: { x: 280, y: 0, width: 720, height: 450 } });
     await page.getByRole('link', { name: 'Log in with single sign-on' }).click();
     return page;
   }
@@ -97,16 +98,19 @@ export function browserTests(world: World, internet: Internet): void {
   });
 
   test('the pages name the cluster, a button copies the token, and a form changes the password', async () => {
-    await world.user('alice');
+    const invitation = await world.invite('alice');
     const page = await newPage(browser);
     await page.setViewportSize({ width: 720, height: 830 });
+    await page.goto(invitation);
+    assert.equal(await page.title(), 'Set your password · team');
+    await savePicture(page, 'invitation', { clip: { x: 0, y: 0, width: 720, height: 410 } });
+    assert.equal((await world.nobody().accept(invitation)).status, 303);
     for (const [name, url] of Object.entries({ 'VS Code': world.url, script: insecureUrl() })) {
       await page.goto(`${url}login/account`);
       assert.equal(await page.title(), 'Log in · team');
       await logIn(page, 'alice');
       const token = await createToken(page, name);
-      if (url === world.url && process.env['REGENT_PICTURES'] !== undefined)
-        await page.screenshot({ path: join(import.meta.dirname, '../../../../docs/images/account.png') });
+      if (url === world.url) await savePicture(page, 'account');
       await page.getByRole('button', { name: 'Copy' }).click();
       await page.getByRole('button', { name: 'Copied' }).waitFor();
       await page.getByLabel('Token name').press('Control+v');

@@ -3,7 +3,6 @@
  * `REGENT_PICTURES=1` saves the manual's screenshots.
  */
 import assert from 'node:assert/strict';
-import { join } from 'node:path';
 import type { TestContext } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Browser, Page } from 'playwright-core';
@@ -17,6 +16,7 @@ import { Scheduler } from '../../../../src/daemon/jobs/scheduler.ts';
 import { isActive, type Job, type JobDefinition } from '../../../../src/domain/jobs/job.ts';
 import { jobsMachine } from '../../../../src/machines/jobs.machine.ts';
 import { until } from '../../../support/deadline.ts';
+import { savePicture } from '../../../support/pictures.ts';
 import { slowTest } from '../../../support/extent.ts';
 import { notebookOf } from '../../../support/job-notebooks.ts';
 import { token, type Fleet } from '../kernels/fleet.ts';
@@ -62,11 +62,6 @@ async function openLab(t: TestContext, browser: Browser, fleet: Fleet, path = ''
 async function fromRunMenu(page: Page, command: string): Promise<void> {
   await page.getByRole('menuitem', { name: 'Run', exact: true }).click();
   await page.locator(`.lm-Menu [data-command="${command}"]`).click();
-}
-
-async function savePicture(target: Pick<Page, 'screenshot'>, name: string): Promise<void> {
-  if (process.env['REGENT_PICTURES'] === undefined) return;
-  await target.screenshot({ path: join(import.meta.dirname, `../../../../docs/images/${name}.png`) });
 }
 
 export function jobCases(current: () => World): void {

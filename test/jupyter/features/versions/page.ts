@@ -1,10 +1,11 @@
-/** The plugin in Chromium. `REGENT_PICTURES=1` saves the manual's screenshot. */
+/** The plugin in Chromium. `REGENT_PICTURES=1` saves the manual's screenshots. */
 import assert from 'node:assert/strict';
 import { existsSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { openBrowser } from '../../../browser/visitor.ts';
 import { until } from '../../../support/deadline.ts';
+import { savePicture } from '../../../support/pictures.ts';
 import { skipUnless } from '../../../support/prerequisites.ts';
 import { baseUrl, contents, save, type Server } from './server.ts';
 
@@ -70,8 +71,7 @@ export function pageCases(current: () => Server): void {
     assert.equal(await page.evaluate('window.hasRun'), undefined);
     const colorOf = (name: string) => page.evaluate(`getComputedStyle(document.querySelector('.regent-versions-${name}')).backgroundColor`);
     assert.notEqual(await colorOf('restore'), await colorOf('purge'));
-    if (process.env['REGENT_PICTURES'] !== undefined)
-      await page.screenshot({ path: join(import.meta.dirname, '../../../../docs/images/versions.png') });
+    await savePicture(page, 'versions');
     await press('Restore');
     await panel.getByText('No differences.').waitFor();
     assert.equal(server.read('sales.ipynb'), original);
@@ -97,6 +97,7 @@ export function pageCases(current: () => Server): void {
     await choose('Deleted Files');
     await list.getByRole('option', { name: 'data/sales.csv' }).click();
     await panel.locator('del', { hasText: 'amount,paid' }).waitFor();
+    await savePicture(page, 'deleted-files', { clip: { x: 0, y: 0, width: 1300, height: 260 } });
     await press('Restore');
     await panel.getByText('No deleted files.').waitFor();
     assert.equal(server.read('data/sales.csv'), 'amount,paid\n');
