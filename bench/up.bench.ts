@@ -19,6 +19,8 @@ const subjects = [
 type Starts = Readonly<Record<'first' | 'restart', number>>;
 
 export default async function measure(): Promise<readonly Row[]> {
+  // The script goes first, and cannot build the image that it loads.
+  regent('image');
   using weight = takeEqualWeight();
   const [theirs = [], ours = []] = await takeTurns(rounds, [() => timeScript(weight.cgroupParent), timeRegent]);
   return subjects.map(([key, what]) => {
