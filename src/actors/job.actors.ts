@@ -46,7 +46,8 @@ export function defineJobActors(port: JobStore, lease: { holdsLease(): boolean }
     const reports = new Map<string, RunReport>();
     const hosts: Observation['hosts'][number][] = [];
     const probes = view.hosts.map(async (host) => {
-      const [node, poll] = [{ taskId: host.taskId, address: host.address }, pollOf(view, host, usable.includes(host))];
+      const node = { taskId: host.taskId, address: host.address };
+      const poll = pollOf(view, host, usable.includes(host));
       if (!poll.isProbe && poll.keys.length === 0) throw unwritable();
       const { freeBytes, ...result } = await store.poll(node, poll, signal);
       for (const [key, report] of result.reports) reports.set(key, report);

@@ -42,7 +42,8 @@ const plugin: JupyterFrontEndPlugin<void> = {
   autoStart: true,
   requires: [IEditorExtensionRegistry],
   activate(app, editors: IEditorExtensionRegistry) {
-    const [name, role] = [PageConfig.getOption('regentUser'), PageConfig.getOption('regentRole')];
+    const name = PageConfig.getOption('regentUser');
+    const role = PageConfig.getOption('regentRole');
     if (name === '') return;
     const link = Object.assign(document.createElement('a'), {
       textContent: `${name} (${role})`,

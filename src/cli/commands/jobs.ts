@@ -170,7 +170,9 @@ export const show: Command = async (options, output, [name = '']) => {
 
 /** Prints a run's output up to its end so far, or with `follows` until the run ends. With --json it only collects the text. */
 async function printLog(api: ApiClient, output: Output, wanted: { job: string; run?: number }, follows: boolean) {
-  let [query, text, answeredMs] = [{ ...wanted, offset: 0 }, '', performance.now()];
+  let query = { ...wanted, offset: 0 };
+  let text = '';
+  let answeredMs = performance.now();
   for (;;) {
     const page = await api.call(jobRoutes.logs, query).catch((error: unknown) => {
       if (!follows || (error instanceof RegentError && error.code === 'REGENT_USAGE')) throw error;

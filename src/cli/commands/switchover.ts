@@ -27,7 +27,8 @@ export async function switchover(options: Options, output: Output, [wanted]: rea
   if (status.leader === before.leader || status.leader !== (candidate ?? status.leader))
     throw new RegentError('REGENT_NOT_DONE', `the leadership moved again, to ${status.leader}`, { next: 'Run `./regent history`.' });
 
-  const [from, to] = [containerOf(status, before.leader), containerOf(status, status.leader)];
+  const from = containerOf(status, before.leader);
+  const to = containerOf(status, status.leader);
   const kernels = from?.kernels?.length ?? null;
   const place = (container: ContainerStatus | undefined): string =>
     `${container?.taskId ?? 'a lost container'} on ${container?.agent ?? 'no agent'}`;

@@ -84,7 +84,8 @@ function serveUsers({ api, accounts, scheduler, settings, emit, status }: Contex
   }
 
   function invite(lifetimeMs = defaultLinkMs): { stored: Account['invitation']; shown: { url: string; expiresAtMs: number } } {
-    const [code, expiresMs] = [randomSecret(), Date.now() + lifetimeMs];
+    const code = randomSecret();
+    const expiresMs = Date.now() + lifetimeMs;
     const url = new URL(`login/invitation?code=${code}`, status().url).href;
     return { stored: { digest: digestOf(code), expiresMs }, shown: { url, expiresAtMs: expiresMs } };
   }

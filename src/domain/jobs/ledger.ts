@@ -79,7 +79,8 @@ export class Ledger {
   appendTo(before: Ledger): Append {
     const { head: number, renames } = this.state;
     const isFull = number % fullCommitEvery === 1;
-    const [unchanged, byId] = [new Set(before.jobs), new Map(this.#jobs.map((job) => [job.id, job]))];
+    const unchanged = new Set(before.jobs);
+    const byId = new Map(this.#jobs.map((job) => [job.id, job]));
     const jobs = this.#jobs.filter((job) => isFull || !unchanged.has(job));
     const removed = before.jobs.flatMap(({ id }) => (byId.has(id) ? [] : id));
     const expired = before.jobs.flatMap((job) => {

@@ -76,7 +76,9 @@ export function nextDueMs(job: Schedule, afterMs: number): number | null {
 
 /** The last due time up to `untilMs`, given an earlier one. A bisection, because a clock step can put years between them. */
 export function lastDueMs(schedule: Schedule, knownMs: number, untilMs: number): number {
-  for (let [foundMs, endMs] = [knownMs, untilMs]; ;) {
+  let foundMs = knownMs;
+  let endMs = untilMs;
+  for (;;) {
     if ((nextDueMs(schedule, foundMs) ?? Infinity) > endMs) return foundMs;
     const middleMs = Math.floor((foundMs + endMs) / 2);
     const laterMs = nextDueMs(schedule, middleMs) ?? Infinity;

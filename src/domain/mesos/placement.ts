@@ -105,10 +105,12 @@ function siftDown<O extends PlacementOffer>(heap: Candidate<O>[], from: number):
   for (;;) {
     let best = index;
     for (const child of [2 * index + 1, 2 * index + 2]) {
-      const [candidate, current] = [heap[child], heap[best]];
+      const candidate = heap[child];
+      const current = heap[best];
       if (candidate !== undefined && current !== undefined && isBetter(candidate, current)) best = child;
     }
-    const [parent, promoted] = [heap[index], heap[best]];
+    const parent = heap[index];
+    const promoted = heap[best];
     if (best === index || parent === undefined || promoted === undefined) return;
     heap[index] = promoted;
     heap[best] = parent;

@@ -22,7 +22,9 @@ export function accountRoutes(context: LoginContext): Routes {
   }
 
   async function changeTokens(visit: Visit, user: string, form: URLSearchParams): Promise<void> {
-    const [revoked, name, days] = [form.get('revoke'), form.get('name')?.trim() ?? '', Number(form.get('days'))];
+    const revoked = form.get('revoke');
+    const name = form.get('name')?.trim() ?? '';
+    const days = Number(form.get('days'));
     const secret = tokenPrefix + randomSecret();
     const logins = await directory.update((current) => {
       // The stored accounts decide, because the user may have been reset or demoted while the form was being sent.

@@ -31,7 +31,8 @@ export function urlWithout(url: string, parameterStart = inQuery): string {
 export function withoutCredentials(headers: readonly string[]): string[] {
   const kept: string[] = [];
   for (let k = 0; k < headers.length; k += 2) {
-    const [name = '', value = ''] = [headers[k], headers[k + 1]];
+    const name = headers[k] ?? '';
+    const value = headers[k + 1] ?? '';
     const kind = name.toLowerCase();
     if (kind === 'cookie') {
       const others = value.split(/\s*;\s*/).filter((pair) => !ownCookie.test(pair));

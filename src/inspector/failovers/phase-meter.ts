@@ -20,7 +20,9 @@ export class PhaseMeter {
       restMs -= ms;
       return ms;
     };
-    const [routeMs, jupyterMs, fencingMs] = [take('route'), take('jupyter'), take('fencing')];
+    const routeMs = take('route');
+    const jupyterMs = take('jupyter');
+    const fencingMs = take('fencing');
     return { electionMs: restMs, fencingMs, jupyterMs, routeMs };
   }
 }

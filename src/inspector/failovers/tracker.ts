@@ -70,10 +70,12 @@ export class FailoverTracker {
     const startMs = this.#meter.note({ ...route, isRefusing: false }, atMs);
     const isLowerBound = !this.#hasSeenServing;
     this.#hasSeenServing ||= route.isServed;
-    const [seen, phases] = [(this.#seen ??= this.#lastSeen(this.#host?.taskId ?? '')), this.#phases];
+    const seen = (this.#seen ??= this.#lastSeen(this.#host?.taskId ?? ''));
+    const phases = this.#phases;
     if (route.isServed || startMs !== null) [this.#seen, this.#phases] = [null, new PhaseMeter()];
     if (startMs === null || route.container === null) return null;
-    const [from, to] = [this.#host, { taskId: route.container, agent }];
+    const from = this.#host;
+    const to = { taskId: route.container, agent };
     const events = eventsSince(this.#events, startMs - attributionWindowMs);
     this.#host = to;
     this.#events = [];

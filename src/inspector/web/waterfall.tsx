@@ -24,7 +24,8 @@ function noteOnElection({ kind, isLowerBound, phases }: Failover): string | null
 export function Waterfall({ failover, atMs }: { readonly failover: Failover; readonly atMs: number }) {
   const { phases, detectionMs = null, downtimeMs, isLowerBound, kind, from, to } = failover;
   if (phases === undefined) return null;
-  const [fromMs, toMs] = [failover.atMs - (detectionMs ?? 0), failover.atMs + downtimeMs];
+  const fromMs = failover.atMs - (detectionMs ?? 0);
+  const toMs = failover.atMs + downtimeMs;
   const lengths = [detectionMs ?? 0, ...failoverPhases.map((phase) => phases[`${phase}Ms`])];
   const percent = (ms: number): string => `${(100 * ms) / Math.max(1, toMs - fromMs)}%`;
   const detection = detectionMs === null ? 'unknown' : `${detectionMs === 0 ? '' : '≤ '}${sayMs(detectionMs)}`;

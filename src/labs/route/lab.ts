@@ -125,7 +125,8 @@ export function routeLab({
     {
       name: 'One After Another',
       broken(before, after) {
-        const [was, is] = [storeOf(before).route, storeOf(after).route];
+        const was = storeOf(before).route;
+        const is = storeOf(after).route;
         if (was === is) return null;
         if (is.epoch < was.epoch) return `Epoch ${is.epoch} follows epoch ${was.epoch}.`;
         if (is.epoch === was.epoch || was.container === null || is.container === null) return null;

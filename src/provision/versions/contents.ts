@@ -58,7 +58,8 @@ function hashOf(root: string, files: readonly string[]): string {
 
 /** The inspector's page is built on demand, so it may appear after the copy was created. */
 export function addPage({ root }: Installation, copy: string): void {
-  const [source, target] = [join(root, page), join(copy, page)];
+  const source = join(root, page);
+  const target = join(copy, page);
   if (existsSync(target) || !existsSync(source)) return;
   for (const file of filesUnder(source, '.', notSource)) copyFile(join(source, file), join(`${target}.partial`, file));
   renameSync(`${target}.partial`, target);

@@ -53,7 +53,8 @@ export function relocateSettings(
   }
   const files = new Map<string, Buffer>();
   for (const flag of fileFlags) {
-    const [path, content] = [values[flag], contents.get(flag)];
+    const path = values[flag];
+    const content = contents.get(flag);
     // Files under /run and in the state folders of other clusters do not last.
     if (content === undefined || (path !== undefined && !/^\/(run|var\/lib\/regent)\//.test(path) && hasContent(path, content))) continue;
     values[flag] = join(folder, flag);

@@ -21,7 +21,8 @@ import type { Options } from '../../config/options.ts';
 /** @throws {RegentError} `REGENT_CLUSTER_EXISTS` instead of overwriting anything */
 export async function restoreForRun(request: RestoreRequest, output: Output): Promise<void> {
   const { options } = request;
-  const [share, folder] = [absolutePath(String(options.share)), absolutePath(String(options.configDir))];
+  const share = absolutePath(String(options.share));
+  const folder = absolutePath(String(options.configDir));
   requireRoot();
   const job = await openBackup(request);
   exitOnInterrupt(output.err, 'Repeat the command to continue.');

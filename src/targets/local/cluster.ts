@@ -41,7 +41,8 @@ export function localCluster(name: string): Cluster {
       ),
     tokens,
     async jupyterLogin() {
-      const [{ jupyter }, { settings }] = [await tokens(), readClusterFiles(name)];
+      const { jupyter } = await tokens();
+      const { settings } = readClusterFiles(name);
       return { token: settings['logins'] === 'true' ? null : jupyter, url: labUrlOfConfig(settings) };
     },
     signSshKey: (publicKey, user) =>

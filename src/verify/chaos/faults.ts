@@ -77,7 +77,8 @@ export const faults: Readonly<Record<FaultName, Fault>> = {
     async inject({ cluster, leader, followers, pick }) {
       const transferee = pick(followers);
       const endpoints = [leader, ...followers].map(endpointOf);
-      const [from, to] = [endpointOf(leader).taskId, endpointOf(transferee).taskId];
+      const from = endpointOf(leader).taskId;
+      const to = endpointOf(transferee).taskId;
       const status = (await cluster.etcd.statuses(endpoints, 2_000)).find(({ taskId }) => taskId === to);
       await cluster.etcd.moveLeader(endpointOf(leader), status?.memberId ?? '0');
       return {

@@ -122,7 +122,8 @@ function watchMasters(cluster: ChaosCluster): { stop(): readonly string[] } {
   const leading = async (): Promise<readonly string[]> => (await running(cluster, 'master', 'leads')).map(({ role }) => role);
   void (async () => {
     while (isWatching) {
-      const [first, again] = [await leading(), await leading()];
+      const first = await leading();
+      const again = await leading();
       const both = first.filter((role) => again.includes(role));
       if (both.length > 1) violations.add(`F5: ${both.join(' and ')} led at the same time`);
       await delay(pollIntervalMs);

@@ -29,7 +29,8 @@ export const base: Part = {
 
   prepare: async ({ deployment, paths, report }) => {
     for (const folder of [paths.run, dirname(command)]) mkdirSync(folder, { recursive: true });
-    const [link, copy] = [paths.runtime.sourceDir, join(paths.install, 'versions', deployment.version)];
+    const link = paths.runtime.sourceDir;
+    const copy = join(paths.install, 'versions', deployment.version);
     if (ensureLink(link, copy)) report(`switch to Regent ${deployment.version}`);
     if (lstatSync(command, { throwIfNoEntry: false }) === undefined) symlinkSync(join(link, 'regent'), command);
   },

@@ -59,7 +59,8 @@ export function clockProblems(listed: readonly Listed[]): readonly Problem[] {
   const median = listed.toSorted((one, other) => one.facts.clockAheadMs.least - other.facts.clockAheadMs.least)[listed.length >> 1];
   if (median === undefined) return [];
   const compare = (label: string, { least, most }: Facts['clockAheadMs'], limitMs: number): readonly Problem[] => {
-    const [aheadMs, behindMs] = [least - median.facts.clockAheadMs.most, median.facts.clockAheadMs.least - most];
+    const aheadMs = least - median.facts.clockAheadMs.most;
+    const behindMs = median.facts.clockAheadMs.least - most;
     if (Math.max(aheadMs, behindMs) <= limitMs) return [];
     const skew = `${Math.round(Math.max(aheadMs, behindMs) / 1000)} s ${aheadMs > 0 ? 'ahead of' : 'behind'}`;
     const fix = 'Synchronize the clocks: install systemd-timesyncd, and run `timedatectl set-ntp true`.';
@@ -87,7 +88,8 @@ export function releaseProblems({ record }: Fleet, deployment: Deployment): read
 }
 
 export function isOverlapping(one: string, other: string): boolean {
-  const [first, second] = [parseNetwork(one), parseNetwork(other)];
+  const first = parseNetwork(one);
+  const second = parseNetwork(other);
   return first !== null && second !== null && overlaps(first, second);
 }
 
@@ -146,7 +148,8 @@ export function diskProblems(
   { freeMib, hasOneDisk, isInstalled }: Facts,
   uploadMib: number,
 ): readonly Problem[] {
-  const [install, data] = [Math.ceil(uploadMib), isInstalled ? 0 : newHostMib];
+  const install = Math.ceil(uploadMib);
+  const data = isInstalled ? 0 : newHostMib;
   const neededMib = hasOneDisk ? { install: 0, data: install + data } : { install, data };
   return (['install', 'data'] as const)
     .filter((folder) => freeMib[folder] < neededMib[folder])

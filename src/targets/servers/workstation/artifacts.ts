@@ -50,7 +50,8 @@ export const absentArtifact = (path: string): Artifact => ({ path, sizeMib: path
 
 /** Node and its modules change less often than the sources, so they are an artifact of their own. */
 export function programArtifacts(): readonly Artifact[] {
-  const [root, id] = [installationRoot, commandVersion()];
+  const root = installationRoot;
+  const id = commandVersion();
   const modules = fromFiles(`modules/${modulesIdOf(root)}`, root, () => {
     if (process.arch !== 'x64')
       throw new MachineError(`this workstation's Node is for ${process.arch}, and cannot run on the hosts`, {

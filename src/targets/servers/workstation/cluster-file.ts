@@ -118,7 +118,8 @@ export function requireDeployable(file: ClusterFile): void {
   for (const [one, other] of paired.flatMap(([first, second]) => [[first, second] as const, [second, first] as const]))
     if (one in values && !(other in values)) refuse(file, one, `needs ${other}`, 'Set both, or neither.');
   for (const engine of ['mesos', 'calico']) {
-    const [flag, checksum] = [`${engine}-package`, `${engine}-package-checksum`];
+    const flag = `${engine}-package`;
+    const checksum = `${engine}-package-checksum`;
     if (values[`${engine}-engine`] === 'embedded' && flag in values)
       refuse(file, flag, 'cannot be combined with the embedded engine', 'Remove one of them.');
     if (isUrl(values[flag] ?? '') && !(checksum in values))

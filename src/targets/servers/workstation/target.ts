@@ -65,7 +65,8 @@ export async function resolveTarget(request: TargetRequest): Promise<Target> {
   const secrets = readNamedFiles(request);
   if (secrets['file/notify'] !== undefined) await parseNotifyConfig(fromBase64(secrets['file/notify']));
   const { tag, artifact, ...image } = await chooseImage(request, fromBase64(secrets['file/requirements'] ?? ''));
-  const [mesos, calico] = [await chooseEngine(request, 'mesos'), await chooseEngine(request, 'calico')];
+  const mesos = await chooseEngine(request, 'mesos');
+  const calico = await chooseEngine(request, 'calico');
   const values = Object.entries(file.values)
     .filter(([flag]) => !workstationOnly.includes(flag))
     .map(([flag, value = '']) => [flag, `file/${flag}` in secrets ? join(paths.config, 'files', flag) : value] as const);
@@ -149,7 +150,8 @@ async function chooseEngine(request: TargetRequest, name: 'mesos' | 'calico'): P
   const { file, record } = request;
   const { settings } = file;
   const kind = settings[name === 'mesos' ? 'mesos' : 'network'] === undefined ? settings[`${name}Engine`] : 'external';
-  const [flag, path] = [`${name}-package`, settings[`${name}Package`]];
+  const flag = `${name}-package`;
+  const path = settings[`${name}Package`];
   if (path === undefined) return { engine: { kind, folder: null }, artifacts: [] };
   const { install } = hostPaths(settings.name);
   if (isUrl(path) || existsSync(path)) {
