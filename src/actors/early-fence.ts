@@ -77,7 +77,10 @@ export class EarlyFence {
     return node !== null && this.isRevoked(node.taskId);
   }
 
-  /** Runs until the signal aborts it. A later call continues from the same state. */
+  /**
+   * Probes the routed container, and revokes its serving lease if necessary, until the signal aborts. A later call continues from the same
+   * state.
+   */
   async guard(signal: AbortSignal, onRevoked: (taskId: string) => void): Promise<void> {
     for (;;) {
       const route = this.#route;

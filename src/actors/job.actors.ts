@@ -26,7 +26,7 @@ function usableOf(hosts: readonly KernelHost[]): readonly KernelHost[] {
   return hosts.some(({ accepts }) => accepts) ? hosts.filter(({ accepts }) => accepts) : hosts;
 }
 
-/** A container is asked about its own runs, and those of fenced containers. A restored ledger's runs belong to its original. */
+/** Builds the poll for a container's own runs and those of fenced containers. A restored ledger's runs belong to the original cluster. */
 function pollOf({ ledger, hosts }: View, host: KernelHost, isProbe: boolean): Poll {
   const isAsked = (taskId: string | null): boolean =>
     taskId === host.taskId || (host.accepts && !hosts.some((other) => other.taskId === taskId));

@@ -176,7 +176,10 @@ export function defineListSnapshotsActor(shell: NodeShell, now: () => number) {
 /** Deadline for the status of a snapshot's source. */
 const sourceStatusMs = 5_000;
 
-/** The newest snapshot is the one that a new etcd cluster restores, so a member that is behind it must not supersede it. */
+/**
+ * Saves an etcd snapshot. The newest snapshot is the one that a new etcd cluster restores, so a member that is behind it must not supersede
+ * it.
+ */
 export function defineSaveSnapshotActor(shell: NodeShell, etcd: EtcdCluster) {
   return effect<readonly Snapshot[], { node: ReachableNode | null; isLeader: boolean; isUndo: boolean; isFirst: boolean }>(
     async ({ node, isLeader, ...options }, signal) => {

@@ -8,7 +8,10 @@ import type { ReachableNode } from '../domain/mesos/observations.ts';
 import type { ClusterStore, LaunchIntent, StoredCluster } from '../ports/cluster-store.ts';
 import { effect } from './effect.ts';
 
-/** `takeCharge` acquires the daemon lease. `watchCharge` reports its loss, even one that occurred before the watch started. */
+/**
+ * Defines the actors for the daemon lease. `takeCharge` acquires the daemon lease. `watchCharge` reports its loss, even one that occurred
+ * before the watch started.
+ */
 export function defineDaemonLeaseActors(store: ClusterStore) {
   let deposedBecause: string | null = null;
   let onDeposed: (why: string) => void = () => undefined;

@@ -6,7 +6,10 @@ import type { ReachableNode } from '../domain/mesos/observations.ts';
 export class SurvivorChoice {
   #unfinished: string | null = null;
 
-  /** @throws {RegentError} `REGENT_ETCD_NOT_YET` while an earlier choice may still be recovering */
+  /**
+   * Chooses the member from which to force a new cluster.
+   * @throws {RegentError} `REGENT_ETCD_NOT_YET` while an earlier choice may still be recovering
+   */
   choose(endpoints: readonly ReachableNode[], statuses: readonly MemberStatus[]): MemberStatus | undefined {
     const earlier = statuses.find(({ taskId }) => taskId === this.#unfinished);
     if (earlier === undefined && endpoints.some(({ taskId }) => taskId === this.#unfinished))

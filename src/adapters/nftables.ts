@@ -51,7 +51,7 @@ export function closingChains(json: string): readonly Chain[] {
     .map(({ family, table, name, hook = '' }) => ({ family, table, name, hook }));
 }
 
-/** @param json a listing by `nft -j` */
+/** Extracts the rules from a listing by `nft -j`. */
 export const listedRules = (json: string): readonly NonNullable<Listed['rule']>[] =>
   (JSON.parse(json) as { nftables: readonly Listed[] }).nftables.flatMap(({ rule }) => rule ?? []);
 

@@ -7,7 +7,10 @@ import { readSecretFile } from './setting-files.ts';
 
 export type SsoSettings = LoginSettings & Partial<Pick<Settings, 'egressProxy' | 'egressNoProxy'>>;
 
-/** `null` without single sign-on. @throws {UsageError} if the secret's file is unreadable, empty, or readable by others */
+/**
+ * Returns the OIDC client's configuration, or `null` without single sign-on.
+ * @throws {UsageError} if the secret's file is unreadable, empty, or readable by others
+ */
 export function readOidcClient(settings: SsoSettings): OidcClient | null {
   const { logins, oidcIssuer: issuer, oidcClientId: clientId, oidcSecretFile: file, oidcEditors = [], oidcViewers = [] } = settings;
   if (logins !== true || issuer === undefined || clientId === undefined || file === undefined) return null;

@@ -17,7 +17,7 @@ const timeoutMs = readinessTimeoutMs + 2_000;
 
 type Gateway = Pick<Settings, 'listen'> & Partial<Pick<Settings, 'tlsCert' | 'hostNames'>>;
 
-/** Never rejects. */
+/** Probes the gateway's readiness. Never rejects. */
 export async function probeGateway({ listen, tlsCert, hostNames: [hostName] = [] }: Gateway): Promise<Readiness> {
   const signal = AbortSignal.timeout(timeoutMs);
   const readiness = await probe(listen, tlsCert !== undefined, signal);

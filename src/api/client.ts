@@ -56,7 +56,7 @@ export class ApiClient {
     });
   }
 
-  /** Resolves when the daemon ends the stream with `done`. By default there is no deadline. */
+  /** Passes each line of a streamed response to `onLine`, until the daemon sends `done`. By default there is no deadline. */
   stream<Input, Line>(
     route: StreamRoute<Input, Line>,
     input: NoInfer<Input>,
@@ -90,7 +90,10 @@ export class ApiClient {
     return this.#options.completeStatus?.(status) ?? status;
   }
 
-  /** @throws {RegentError} `REGENT_NOT_NOW` if the daemon's state does not allow the command */
+  /**
+   * Sends an operator command.
+   * @throws {RegentError} `REGENT_NOT_NOW` if the daemon's state does not allow the command
+   */
   async order(order: OperatorCommand): Promise<void> {
     const { state, isTaken } = await this.call(sendOrder, order);
     if (!isTaken && !(this.followsFailover && isInEffect(order, state)))
@@ -172,7 +175,7 @@ export class ApiClient {
   }
 }
 
-/** Repeating one of these would discard the writes since its first run. */
+/** Whether repeating the command would discard the writes since its first run. */
 const isDestructive = ({ type }: OperatorCommand): boolean => type === 'etcd.restore' || type === 'etcd.recover';
 
 /** Whether a refused pause or resume is already in effect: the previous daemon may have stored it without confirming it. */

@@ -7,7 +7,10 @@ import { binarySecretError, oversizedSecretError, secretLimits } from '../domain
 /** The lines of pasted text arrive within this time. */
 const pasteMs = 100;
 
-/** Reads to the end. A single line loses its line break, which `echo` and editors add; several lines, such as a key, stay as they are. */
+/**
+ * Reads a secret's value from a stream. A single line loses its line break, which `echo` and editors add; several lines, such as a key,
+ * stay as they are.
+ */
 export async function readValue(input: AsyncIterable<Buffer>): Promise<string> {
   let bytes = Buffer.alloc(0);
   try {

@@ -10,7 +10,10 @@ import { describeKernelWait } from '../targets/operations/kernel-wait.ts';
 import { table } from '../util/output.ts';
 import type { Role, StatusReport, Versions } from '../targets/status/report.ts';
 
-/** @param verbose adds raw state paths, task ids and election timing */
+/**
+ * Formats the output of `regent status`.
+ * @param verbose adds raw state paths, task ids and election timing
+ */
 export function statusText(report: StatusReport, verbose: boolean): string {
   const { status, url, processes, masters, zookeeper, imageMade, deployment, data = [] } = report;
   const leader = status.containers.find(({ taskId }) => taskId === status.leader);
@@ -145,7 +148,7 @@ function daemonRoles(processes: StatusReport['processes'], activePid: number): r
     .map(({ role, pid }) => ({ role, state: pid === null ? 'stopped' : pid === activePid ? 'active' : 'standby' }));
 }
 
-/** A service with one instance has no roles to show. */
+/** Formats the roles of a service's instances, unless it has only one. */
 function rolesLine(instances: readonly Role[]): readonly string[] {
   return instances.length < 2 ? [] : [instances.map(({ role, state }) => `${role} ${state}`).join(', ')];
 }

@@ -27,7 +27,7 @@ interface RawSource extends SettingSource {
 interface SourceOptions {
   /** `image` is an archive for a local cluster, and a name otherwise. */
   readonly imageIsPath?: boolean;
-  /** Default: standard error, once per message. */
+  /** Reports a warning. Default: standard error, once per message. */
   readonly warn?: (message: string) => void;
 }
 
@@ -40,7 +40,7 @@ export function gatherSettings(...given: Parameters<typeof sourcesOf>): Settings
   return settingsToRun(sourcesOf(...given));
 }
 
-/** Throws as `gatherSettings` does. */
+/** Reads and validates the settings of `run`. Throws as `gatherSettings` does. */
 export function settingsToRun(sources: readonly SettingSource[]): Settings {
   const settings = readSettings(sources);
   if (settings.tls && whyTlsIsRequired(settings.inspect) !== null && (settings.tlsCert === undefined || settings.tlsKey === undefined))

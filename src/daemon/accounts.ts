@@ -22,7 +22,10 @@ export class Accounts {
   readonly #secrets: Pick<Secrets, 'jupyterToken'>;
   readonly #queues = new Queues();
 
-  /** @throws {UsageError} if the client secret cannot be read */
+  /**
+   * Reads the single sign-on configuration.
+   * @throws {UsageError} if the client secret cannot be read
+   */
   constructor(store: LoginStore, settings: AccountSettings, secrets: Pick<Secrets, 'jupyterToken'>) {
     this.store = store;
     this.#settings = settings;
@@ -43,7 +46,10 @@ export class Accounts {
     return operatorTokenFrom(secret, this.#secrets.jupyterToken);
   }
 
-  /** @throws as `LoginStore.update` does */
+  /**
+   * Applies the current configuration and a change to the stored accounts.
+   * @throws as `LoginStore.update` does
+   */
   change(change: (logins: Logins) => Logins = (logins) => logins): Promise<Logins> {
     return this.withKey((key) => this.store.update((logins) => change(this.#configure(logins, key))));
   }

@@ -6,7 +6,7 @@ import type { EventLogEntry } from '../domain/monitoring/status.ts';
 
 export interface EventLog {
   readonly emit: ReportEvent;
-  /** Returns the function that unsubscribes. */
+  /** Subscribes to events, and returns the function that unsubscribes. */
   readonly onEvent: (listener: ReportEvent) => () => void;
   readonly recentEvents: () => readonly EventLogEntry[];
 }

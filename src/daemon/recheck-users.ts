@@ -23,7 +23,7 @@ const storeWithinMs = 3_600_000;
 const retryMs = 1_000;
 const warnEveryMs = 3_600_000;
 
-/** Runs until the signal aborts, and then still stores the answers to the requests that it has sent. */
+/** Rechecks the users with the provider until the signal aborts. Responses to requests already sent are still stored. */
 export async function recheckUsers(options: Options, signal: AbortSignal): Promise<void> {
   let quietUntilMs = 0;
   while (!signal.aborted) {

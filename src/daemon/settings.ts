@@ -14,7 +14,10 @@ export interface GivenSettings extends Settings {
 
 export type DaemonSettings = Omit<GivenSettings, RequiredKey> & { readonly [K in RequiredKey]: NonNullable<Settings[K]> };
 
-/** @throws {UsageError} if a setting that the daemon needs is missing */
+/**
+ * Validates the daemon's settings, and adds the default socket.
+ * @throws {UsageError} if a setting that the daemon needs is missing
+ */
 export function daemonSettings(settings: GivenSettings): DaemonSettings {
   const { infraEtcd, keyFile, mesos, network, image, socket = defaultSocketPath(settings.name) } = settings;
   if (infraEtcd !== undefined && keyFile !== undefined && mesos !== undefined && network !== undefined && image !== undefined)

@@ -7,7 +7,7 @@ import type { Tokens } from './tokens.ts';
 type Secrets = readonly UserSecret[];
 
 export interface UserSecrets {
-  /** Empty until the first reload. */
+  /** Returns the secrets, or none before the first reload. */
   readonly current: () => Secrets;
   readonly reload: () => Promise<void>;
   readonly change: (change: (secrets: Secrets) => Secrets) => Promise<void>;

@@ -17,6 +17,7 @@ const known = { ...formats, ...optionalFormats };
 export const withLogins = (version: number): string => `${version}+logins`;
 
 /**
+ * Checks the version of a stored format.
  * @param subject names the data in the error, such as `the key file /etc/regent/key`
  * @throws {RegentError} `REGENT_UNKNOWN_FORMAT` unless this release can open that version
  */

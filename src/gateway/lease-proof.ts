@@ -5,7 +5,7 @@ import { leaseProofPath, leaseProofTimeoutMs, parseLeaseProof, type LeaseProof }
 
 const maxLength = 1_024;
 
-/** Resolves with `null` on any failure. */
+/** Asks the routed Jupyter for a proof of its serving lease. Resolves to `null` on any failure. */
 export function requestLeaseProof({ address: host, port }: OpenRoute): Promise<LeaseProof | null> {
   return new Promise((resolve) => {
     let body = '';

@@ -147,7 +147,7 @@ const endpoints = {
   login: access['etcd-login'],
 };
 
-/** Logins are on if there is a key. `regent gateway` passes it in the environment, because it has no folder for a file. */
+/** Creates the login gate if there is a login key. `regent gateway` passes it in the environment, because it has no folder for a file. */
 async function openGate(): Promise<Gate | undefined> {
   const file = access['login-key'];
   const key = file === undefined ? process.env['GATEWAY_LOGIN_KEY'] : (attempt(() => readFileSync(file, 'utf8').trim()) ?? '');

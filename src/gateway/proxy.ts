@@ -124,7 +124,7 @@ export class Proxy {
     });
   }
 
-  /** New connections get this certificate; open ones are not affected. */
+  /** Replaces the certificate for new connections; open ones are not affected. */
   renew(tls: TlsPair): void {
     if ('setSecureContext' in this.server) this.server.setSecureContext({ ...tls });
   }
@@ -143,7 +143,7 @@ export class Proxy {
   }
 
   /**
-   * Call after each route change. Destroys all connections to the previous Jupyter and, if the route is open, wakes the queued requests.
+   * Destroys all connections to the previous Jupyter and, if the route is open, wakes the queued requests. Call after each route change.
    */
   moved(): void {
     this.#open.destroyAll();
@@ -223,7 +223,10 @@ export class Proxy {
     }
   }
 
-  /** Makes one attempt. `done`: Jupyter responded. `unsent`: no byte was sent. `unanswered`: the request was sent but got no response. */
+  /**
+   * Forwards a request to Jupyter once. `done`: Jupyter responded. `unsent`: no byte was sent. `unanswered`: the request was sent but got
+   * no response.
+   */
   #forward(
     incoming: IncomingMessage,
     outgoing: ServerResponse,

@@ -14,7 +14,7 @@ import {
 } from '../domain/monitoring/readiness.ts';
 import { sharedResult } from '../util/shared-result.ts';
 
-/** Jupyter gets at most one probe per second, and only on request. */
+/** Returns a function that checks readiness. Jupyter gets at most one probe per second, and only on request. */
 export function createReadinessProbe(route: () => JupyterRoute, certificateExpiresMs?: () => number | undefined): () => Promise<Readiness> {
   let current: { readonly epoch: number; readonly probe: () => Promise<number | null> } | undefined;
   return async () => {
@@ -27,7 +27,7 @@ export function createReadinessProbe(route: () => JupyterRoute, certificateExpir
   };
 }
 
-/** Uses a new connection, as a new user would. */
+/** Resolves to the HTTP status of Jupyter's readiness route, or `null`. Uses a new connection, as a new user would. */
 function probeJupyter(host: string, port: number): Promise<number | null> {
   return new Promise((resolve) => {
     get({ host, port, path: readinessPath, agent: false, signal: AbortSignal.timeout(readinessTimeoutMs) }, (response) => {

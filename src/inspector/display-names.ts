@@ -49,7 +49,7 @@ export function shownAsLeader({ name, names, displayNames = {} }: ClusterFacts):
   return names.flatMap((taskId) => (taskId !== null && displayNames[taskId] === nameAt(name, 0) ? taskId : []));
 }
 
-/** The term decides, because `etcd.healthy` is stale right after an election. */
+/** Whether the container is the leader or follows it. The term decides, because `etcd.healthy` is stale right after an election. */
 function followsLeader({ taskId, etcd }: ContainerFacts, { leader }: ClusterFacts): boolean {
   return leader !== null && (taskId === leader.taskId || etcd.raftTerm === leader.raftTerm);
 }

@@ -56,7 +56,7 @@ export const evacuationMachine = setup({
   },
   guards: {
     isQuiet: ({ context }) => context.quietPolls >= limits.kernelQuietPolls,
-    /** Failed polls never shorten the wait for a kernel that was seen busy. */
+    /** Whether too many polls have failed. Failed polls never shorten the wait for a kernel that was seen busy. */
     isUnobservable: ({ context }) => context.failures >= limits.kernelPollFailures && busyOf(context.kernels).length === 0,
   },
   delays: {

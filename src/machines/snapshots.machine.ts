@@ -215,8 +215,9 @@ function leaderNode({ nodes, leader, healthy }: SnapshotsContext): ReachableNode
 }
 
 /**
- * The leader has every acknowledged write. Without a quorum, the voters take turns until one succeeds, starting with the last leader; a
- * learner may be empty. `null` if no container is running: a command or a retry can still start, and then fails.
+ * Chooses the container to take a snapshot from. The leader has every acknowledged write. Without a quorum, the voters take turns until one
+ * succeeds, starting with the last leader; a learner may be empty. `null` if no container is running: a command or a retry can still start,
+ * and then fails.
  */
 function sourceNode(context: SnapshotsContext): ReachableNode | null {
   const { nodes, leader, healthy, voters, failedOn } = context;

@@ -36,15 +36,15 @@ export interface PollResult {
 export interface JobStore {
   /** Milliseconds since the epoch. This clock can step in either direction. */
   nowMs(): number;
-  /** May lack the latest commits, in which case the next `append` fails. */
+  /** Reads the ledger. It may lack the latest commits, in which case the next `append` fails. */
   read(node: Node, signal: AbortSignal): Promise<Ledger>;
   /** Resolves once the commit is durable. Fails unless it directly follows the last one. */
   append(node: Node, append: Append, signal: AbortSignal): Promise<void>;
   readMark(): Promise<LedgerMark | null>;
   saveMark(mark: LedgerMark): Promise<void>;
-  /** Oldest first. */
+  /** Reads the recorded renames, oldest first. */
   readRenames(node: Node, signal: AbortSignal): Promise<readonly Rename[]>;
-  /** The container starts the run if it can create the run's claim. */
+  /** Starts a run in the container, provided that the container can create the run's claim. */
   start(node: Node, order: RunOrder, signal: AbortSignal): Promise<void>;
   poll(node: Node, poll: Poll, signal: AbortSignal): Promise<PollResult>;
 }

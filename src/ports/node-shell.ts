@@ -74,7 +74,10 @@ export interface NodeShell {
   provision(node: Node, options: ProvisionOptions, signal: AbortSignal): Promise<Provisioned>;
   /** Renews the container's certificates if they are due, and changes nothing else. Needs no `provision` by this daemon. */
   renewCertificates(node: Node, hostKeyFingerprint: string, signal: AbortSignal): Promise<void>;
-  /** An initial member starts from the newest snapshot, and fails if the share is unavailable. Resolves to `null` for a joining member. */
+  /**
+   * Starts the container's etcd member. An initial member starts from the newest snapshot, and fails if the share is unavailable. Resolves
+   * to `null` for a joining member.
+   */
   startEtcd(node: Node, start: EtcdStart, signal: AbortSignal): Promise<EtcdSeed | null>;
   /** Whether users have written to etcd through any member. Needs no quorum. */
   readEtcdUsage(node: Node, signal: AbortSignal): Promise<EtcdUsage>;
@@ -105,7 +108,7 @@ export interface NodeShell {
   startJupyter(node: Node, signal: AbortSignal, roster?: VersionedRoster): Promise<void>;
   /** Updates the serving Jupyter's roster. An image of an earlier release does not support it. */
   sendRoster(node: Node, roster: VersionedRoster, signal: AbortSignal): Promise<'accepted' | 'unsupported'>;
-  /** Empty for an image of an earlier release. */
+  /** Lists the container's kernels; none for an image of an earlier release. */
   listKernels(node: Node, signal: AbortSignal): Promise<readonly Kernel[]>;
   /** Interrupts the busy kernels, and has all kernels save their variables for their replacements. */
   saveKernels(node: Node, withinMs: number, signal: AbortSignal): Promise<SavedKernels>;

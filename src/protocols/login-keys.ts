@@ -16,9 +16,12 @@ export const loginKeyFrom = (keyBytes: Buffer, clusterName: string, id = ''): st
 /** Returns the file in which the host's daemon leaves a later `LoginKey` for the gateway, as JSON. */
 export const rotatedKeyFile = (firstKeyFile: string): string => `${firstKeyFile}.rotated`;
 
-/** Jupyter checks the identity header with it. Notebook code can read it, but gateways never forward a client's identity header. */
+/**
+ * Derives the key with which Jupyter checks the identity header. Notebook code can read it, but gateways never forward a client's identity
+ * header.
+ */
 export const identityKeyFrom = (firstKey: string): string => deriveKey(firstKey, 'identity');
 
-/** Regent's own commands present this at a gateway. */
+/** Derives the token that Regent's own commands present at a gateway. */
 export const operatorTokenFrom = (loginKey: string, jupyterToken: string): string =>
   tokenPrefix + deriveKey(loginKey, `operator ${jupyterToken}`);

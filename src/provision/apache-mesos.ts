@@ -77,8 +77,8 @@ export function executorWrapper(executor: string): string {
 }
 
 /**
- * Mesos masks /proc/sysrq-trigger in every container, and fails on a kernel that lacks the file. This wrapper script omits that mount.
- *
+ * Returns a wrapper script that omits the mount over /proc/sysrq-trigger. Mesos masks that file in every container, and fails on a kernel
+ * that lacks it.
  * @param launcher the path of mesos-containerizer, quoted for the shell
  */
 export function launcherWithoutSysrq(launcher: string): string {

@@ -44,8 +44,9 @@ export const nameCachingMountOptions: readonly string[] = [
 export const cacheSeconds = 600;
 
 /**
- * For a client that is the volume's only one. Every change passes through its kernel, which updates the cache before the call returns.
- * With a second client, these options cause stale reads. So does GlusterFS' md-cache with invalidation: see docs/design-notes.md.
+ * Returns the options that enable caching in a volume's only client. Every change passes through its kernel, which updates the cache before
+ * the call returns. With a second client, these options cause stale reads. So does GlusterFS' md-cache with invalidation: see
+ * docs/design-notes.md.
  */
 export const cachedMountOptions = (replicas: number, seconds = cacheSeconds): readonly string[] => [
   '--auto-invalidation=yes',
@@ -106,7 +107,7 @@ export interface Volume {
   readonly onlyClient?: { readonly hasWriteBehind: boolean } | undefined;
 }
 
-/** `up` also applies these to an existing volume. */
+/** Returns the GlusterFS volume's options. `up` also applies these to an existing volume. */
 export function volumeOptions({ brickDisksMib, clients, onlyClient }: Volume): Readonly<Record<string, string>> {
   const replicas = brickDisksMib.length;
   return {

@@ -34,7 +34,10 @@ def read_fields(file: Path) -> dict[str, str]:
 
 
 def other_bricks(state: Path, volume: str, brick: Path) -> list[str]:
-    """The attributes that hold this brick's records about them. The list starts after this brick, and wraps around."""
+    """
+    Returns the names of the attributes that hold this brick's records about the other bricks. The list starts after this brick, and wraps
+    around.
+    """
     files = [file for file in (state / "vols" / volume / "bricks").iterdir() if file.suffix != ".tmp"]
     bricks = sorted(map(read_fields, files), key=lambda fields: fields["brick-id"])
     own = (read_fields(state / "glusterd.info")["UUID"], str(brick))
@@ -63,7 +66,10 @@ def records_to_drop(store: Path, link: dict[str, bytes], others: list[str]) -> I
 
 
 def release_links(brick: Path, others: list[str]) -> None:
-    """GlusterFS cannot recreate a symbolic link on a brick if all sources record its metadata as missed there (upstream issue 4064)."""
+    """
+    Clears the pending metadata counters that keep symbolic links from healing. GlusterFS cannot recreate a symbolic link on a brick if all
+    sources record its metadata as missed there (upstream issue 4064).
+    """
     store = brick / ".glusterfs"
     for gfid in os.listdir(store / "indices/xattrop"):
         handle = handle_of(store, gfid)
@@ -89,7 +95,10 @@ def log_time(seconds: float) -> bytes:
 
 
 def has_mistaken_folder(log: Path, since: float) -> bool:
-    """A lookup that races with `mkdir` can make a brick cache the folder as a link. The brick then refuses all entries in it."""
+    """
+    Whether the brick's log shows that it has cached a folder as a link. A lookup that races with `mkdir` can cause this, and the brick then
+    refuses all entries in the folder.
+    """
     with log.open("rb") as file:
         file.seek(max(0, log.stat().st_size - LOG_TAIL_BYTES))
         times = MISTAKEN_FOLDER.findall(file.read())

@@ -122,7 +122,9 @@ class Relay:
             self._set_degraded(True)
 
     def _set_degraded(self, is_degraded: bool) -> None:
-        """Notifies the client even without a change, which repeats a reconfiguration that has failed."""
+        """
+        Records whether writes may miss a brick. Notifies the client even without a change, which repeats a reconfiguration that has failed.
+        """
         with self._lock:
             was_degraded, self._is_degraded = self._is_degraded, is_degraded
             rpc.send(self._client, rpc.call_header(rpc.VOLFILE_CHANGED))

@@ -534,7 +534,7 @@ export class SimContainers {
     this.#adopt(container);
   }
 
-  /** From now on, the running Jupyter is the daemon's, even if a user started it. */
+  /** Marks the running Jupyter as the daemon's, even if a user started it. */
   #adopt(container: SimContainer): void {
     container.isStray = false;
     this.#rules.jupyterStarted(container);

@@ -146,7 +146,10 @@ export class SimJobs {
     this.store.epochMs += this.#random.int(-150_000, 150_000);
   }
 
-  /** As after a power loss, if the infra etcd does not sync. The share is not rolled back too, which nothing could reveal. */
+  /**
+   * Drops the stored mark, as a power loss does if the infra etcd does not sync. The share is not rolled back too, which nothing could
+   * reveal.
+   */
   #forgetMark(): void {
     if (this.#backups.length > 1) this.store.mark = null;
   }

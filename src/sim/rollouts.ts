@@ -6,7 +6,7 @@ import { initialSpec } from './daemons.ts';
 import { defectOf } from './images.ts';
 import type { SimWorld } from './world.ts';
 
-/** As `regent apply`; false if no daemon receives the command. */
+/** Starts a rollout, as `regent apply` does. Returns false if no daemon receives the command. */
 export function startRollout(world: SimWorld, change: Partial<ContainerSpec>): boolean {
   const from = settledSpec(initialSpec, world.store.rollout);
   return world.daemons.order(world.daemonPlace, { type: 'rollout.start', from, to: { ...from, ...change }, configured: initialSpec });

@@ -75,7 +75,7 @@ export class SafetyChecker {
     this.#broken(`${place} reports a recovery at revision ${revision}, which is not the revision of ${survivor}`);
   }
 
-  /** A member's votes are stored only on its disk, so one that restarts with an empty disk could vote twice in a term. */
+  /** Checks that no member restarts with an empty disk. Its votes are stored only there, so it could vote twice in a term. */
   #memberStarted(memberId: string, taskId: string): void {
     const before = this.#members.get(memberId);
     if (before !== undefined) this.#broken(`the etcd member ${memberId} of ${before} restarts in ${taskId} with an empty data directory`);
@@ -185,7 +185,7 @@ export class SafetyChecker {
     return mesos.isRemoved(frameworkId) && containers.all.get(taskId)?.alive !== true;
   }
 
-  /** A new etcd cluster lacks the old one's data, so none may be bootstrapped while an old member is running. */
+  /** Checks that no old member is running when a new etcd cluster is bootstrapped, because the new one lacks the old one's data. */
   #bootstrapped(initialMember: string): void {
     const living = this.#world.etcd.livingMembers(this.#world.name);
     if (living.length > 0)
@@ -221,7 +221,7 @@ export class SafetyChecker {
     if (left !== undefined) this.#broken(`Jupyter serves on both ${started.taskId} and ${left.taskId}`);
   }
 
-  /** Stopping the routed Jupyter as a stray would interrupt users although nothing has failed. */
+  /** Checks that the routed Jupyter is not stopped as a stray, which would interrupt users although nothing has failed. */
   #stray(taskId: string): void {
     if (this.#world.store.route.container === taskId) this.#broken(`the routed Jupyter on ${taskId} is stopped as a stray`);
   }

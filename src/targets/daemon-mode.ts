@@ -18,7 +18,7 @@ export interface DaemonMode {
   readonly features: readonly Feature[];
 }
 
-/** Loads only the mode's own code. On servers, it also waits until the infra etcd listens. */
+/** Detects the daemon's mode, and loads only that mode's code. On servers, it also waits until the infra etcd listens. */
 export async function prepareDaemon(settings: GivenSettings, config: unknown, isEgressGiven: boolean): Promise<DaemonMode> {
   if (config === configPath(settings.name)) return localMode(settings);
   refuseNotebookDir(settings);

@@ -23,8 +23,8 @@ import type { Infer } from '../api/schema.ts';
 /** A selected cluster, which need not be running. Creating a target contacts nothing. */
 export interface Target {
   /**
-   * A local or deployed cluster is found even if its daemon is down. Any other daemon must respond, and confirm the name if one was given.
-   *
+   * Connects to the cluster. A local or deployed cluster is found even if its daemon is down. Any other daemon must respond, and confirm
+   * the name if one was given.
    * @throws {RegentError} `REGENT_USAGE`, `REGENT_NOT_UP`, or an error of `ApiClient`
    */
   readonly connect: () => Promise<Cluster>;
@@ -74,7 +74,10 @@ export interface Cluster {
   readonly apiAddresses: () => Promise<readonly string[] | undefined>;
   /** Records a new size wherever the daemon's own record does not suffice. */
   readonly saveSize: (size: number) => void;
-  /** @throws {RegentError} `REGENT_OLDER_CONTAINERS` if the daemon predates operator commands, and would ignore them */
+  /**
+   * Checks that the daemon accepts operator commands.
+   * @throws {RegentError} `REGENT_OLDER_CONTAINERS` if the daemon predates operator commands, and would ignore them
+   */
   readonly requireOperatorApi: () => void;
   /** How the operator restarts the daemon with an option, such as `--allow-control`. It completes a sentence. */
   readonly restartAdvice: (option: string) => string;

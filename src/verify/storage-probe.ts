@@ -35,7 +35,7 @@ export async function probeStorage(cluster: ClusterView, { containers }: Snapsho
   ]);
 }
 
-/** Runs as the notebook user, because root can write where users cannot. */
+/** Writes a file in each container, and reads it in all of them. Runs as the notebook user, because root can write where users cannot. */
 async function probeFolder(cluster: ClusterView, ids: readonly string[], folder: string, probes: Probes): Promise<void> {
   const prefix = `${folder}/.verify-${randomUUID()}`;
   const writeAndRead = async (verb: string): Promise<boolean> => {

@@ -45,7 +45,7 @@ async function containerWarnings(cluster: ClusterView): Promise<Record<'starved'
   return { starved, stale };
 }
 
-/** CPU starvation of etcd is a warning and not a condition: a starved cluster may pass them all, but it explains failures. */
+/** Warns if the container's etcd is CPU-starved. This is not a condition: a starved cluster may pass them all, but it explains failures. */
 async function starvation(cluster: ClusterView, { id, taskId }: ObservedContainer): Promise<readonly string[]> {
   const waitMsPerS = parseEtcdWaits((await execIn(cluster, id, etcdWaits, quickProbe(cluster))).stdout);
   return waitMsPerS !== null && waitMsPerS > limits.starvedMsPerS ? [starvationMessage(taskId ?? id, waitMsPerS)] : [];

@@ -14,7 +14,7 @@ export class ParameterFields {
     this.#stored = new Map(Object.entries(stored));
   }
 
-  /** `null` returns a parameter to its default. */
+  /** The parameters that the user has edited. `null` resets one to its default. */
   get changes(): Record<string, string | null> {
     const changed = [...this.#typed].filter(([name, text]) => text !== '' || this.#stored.has(name));
     return Object.fromEntries(changed.map(([name, text]) => [name, text || null]));

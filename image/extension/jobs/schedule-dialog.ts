@@ -98,7 +98,7 @@ class JobDialog extends Dialog<unknown> {
     else if (this.node.ariaBusy === null) void this.#submit();
   }
 
-  /** A request that has been sent cannot be cancelled. */
+  /** Cancels the dialog, unless its request has already been sent. */
   override reject(): void {
     if (this.node.ariaBusy === null) super.reject();
   }

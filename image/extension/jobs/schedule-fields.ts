@@ -63,7 +63,7 @@ export class ScheduleFields {
     this.#update();
   }
 
-  /** An empty zone means the one that the field's placeholder shows. */
+  /** The schedule and time zone in the form. An empty zone means the one that the field's placeholder shows. */
   get value(): { schedule: string | null; timezone: string | undefined } {
     const { H: time, D: day, W: weekday, C: cron } = this.#inputs;
     const [H = '?', M = '?'] = time.value === '' ? [] : time.value.split(':').map(Number);

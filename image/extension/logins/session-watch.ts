@@ -6,7 +6,7 @@ import { request } from '../request.ts';
 
 const checkEveryMs = 5_000;
 
-/** Resolves to `null` if the server does not say. */
+/** Resolves to whether the browser is logged in, or to `null` if the server does not say. */
 const hasSession = (): Promise<boolean | null> =>
   request('api/me?no_track_activity=1').then(
     () => true,

@@ -107,7 +107,10 @@ let changes: Promise<void> = Promise.resolve();
 /** Browsers limit the body of a `keepalive` request to 64 kB, so a longer list is sent as an ordinary request. */
 const mostRunsKeptAlive = 500;
 
-/** The request starts at once and outlives the page, because the user may close it right after deleting a cell. */
+/**
+ * Clears, discards or dismisses the kept output of these runs. The request starts at once and outlives the page, because the user may close
+ * it right after deleting a cell.
+ */
 export function change(action: 'clear' | 'discard' | 'dismiss', path: string, runs: readonly string[]): void {
   const attempt = (left: number): Promise<void> =>
     post<void>(action, { path, runs }, left === attempts - 1 && runs.length <= mostRunsKeptAlive).catch(async (error: Error) => {
@@ -118,5 +121,8 @@ export function change(action: 'clear' | 'discard' | 'dismiss', path: string, ru
   if (runs.length > 0) changes = Promise.all([changes, attempt(attempts - 1)]).then(() => undefined);
 }
 
-/** Await this before reading runs or a notebook. An earlier read would bring back output that the user has removed. */
+/**
+ * Resolves when the requests of `change` have finished. Await this before reading runs or a notebook. An earlier read would bring back
+ * output that the user has removed.
+ */
 export const pendingChanges = (): Promise<void> => changes;

@@ -41,11 +41,14 @@ function call<T>(method: string, route: string, query: Record<string, string>): 
 /** Lists the versions of a file, or the deleted files below a folder, newest first. */
 export const listVersions = (path: string): Promise<{ enabled: boolean; versions: Version[] }> => call('GET', 'versions', { path });
 
-/** @param against another version's id; empty for the current file */
+/**
+ * Compares a version with another one, or with the current file.
+ * @param against another version's id; empty for the current file
+ */
 export const compare = ({ path, id }: Version, against: string): Promise<Comparison> =>
   call('GET', 'versions/diff', { path, id, view: 'sections', ...(against !== '' && { against }) });
 
-/** `replacedCopy` is the path of a copy of the replaced file, if the history could not hold it. */
+/** Restores a version to the path `to`. `replacedCopy` is the path of a copy of the replaced file, if the history could not hold it. */
 export const restore = ({ path, id }: Version, to: string): Promise<{ replacedCopy?: string | null }> =>
   call('POST', 'versions/restore', { path, id, to });
 

@@ -24,7 +24,10 @@ const knownVariables = new Set([...s3Variables, ...fileVariables, 'HTTPS_PROXY']
 /** The folders in which local clusters keep their data, and which `down --purge` deletes from. */
 const purgedRoots = ['/var/lib/regent', '/var/log/regent', '/run/regent'];
 
-/** Reads the files again at each call, so that credentials can change while the daemon runs. */
+/**
+ * Returns the configured repository's location and credentials. Reads the files again at each call, so that credentials can change while
+ * the daemon runs.
+ */
 export function configuredAccess({ backupRepository, backupPasswordFile, backupCredentialsFile }: RepositorySettings): RepositoryAccess {
   if (backupRepository === undefined)
     throw new UsageError('no backup repository is configured', {
@@ -47,7 +50,10 @@ export function requirePasswordFile({ backupPasswordFile }: Pick<Settings, 'back
 
 export const parseVariables = (text: string): RepositoryAccess['variables'] => ({ ...parseEnv(text) }) as Record<string, string>;
 
-/** @throws {UsageError} which quotes none of the input, because any part of it may be a misplaced secret */
+/**
+ * Validates a repository's location and credentials, and returns them with a folder's path normalized.
+ * @throws {UsageError} which quotes none of the input, because any part of it may be a misplaced secret
+ */
 export function checkAccess(access: RepositoryAccess): RepositoryAccess {
   const { location, password, variables } = access;
   const kind = parseLocation(location)?.kind;
@@ -74,7 +80,10 @@ export function checkAccess(access: RepositoryAccess): RepositoryAccess {
   return { ...access, location: resolve(location) };
 }
 
-/** @throws {UsageError} if purging a local cluster could delete that path, or its target */
+/**
+ * Checks that a path is safe from `down --purge`.
+ * @throws {UsageError} if purging a local cluster could delete that path, or its target
+ */
 export function refusePurgedPath(path: string, subject: string): void {
   const root = [...purgedRoots, ...purgedRoots.map(realPath)].find((folder) =>
     [resolve(path), realPath(resolve(path))].some((each) => `${each}/`.startsWith(`${folder}/`)),

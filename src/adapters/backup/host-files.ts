@@ -17,7 +17,10 @@ export function clusterIdOf(keyFile: string): string {
   return createHmac('sha256', readKeyFile(keyFile).bytes).update('regent cluster id').digest('hex').slice(0, 16);
 }
 
-/** A missing file is only a warning: it must not keep the users' data from being backed up. */
+/**
+ * Reads the key file, settings and TLS files for a backup. A missing file that a setting names is only a warning: it must not keep the
+ * users' data from being backed up.
+ */
 export function readHostFiles(
   effective: Settings & { readonly keyFile: string },
   warn: (message: string) => void,

@@ -10,7 +10,10 @@ const programMissing = 2;
 /** Failures that another attempt avoids. GlusterFS and NFS can fail a read of a file that another client replaces at that moment. */
 const replacedMeanwhile = /(: Stale file handle|^the packages changed while they were read)$/;
 
-/** @throws {RegentError} `REGENT_BACKUP_INCOMPLETE` or `REGENT_BACKUP_STALE_FILE`, possibly after the last chunk */
+/**
+ * Streams the backup archive from a container over SSH.
+ * @throws {RegentError} `REGENT_BACKUP_INCOMPLETE` or `REGENT_BACKUP_STALE_FILE`, possibly after the last chunk
+ */
 export async function* archiveFromNode(
   ssh: SshOptions,
   snapshotKey: string,

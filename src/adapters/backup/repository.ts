@@ -55,7 +55,7 @@ export class BackupRepository {
     return this.#complete();
   }
 
-  /** Creates the repository if it is missing, unless `mustExist` is set. */
+  /** Saves a backup. Creates the repository if it is missing, unless `mustExist` is set. */
   async save(
     cluster: ClusterIdentity,
     archive: ArchiveSource,
@@ -88,12 +88,15 @@ export class BackupRepository {
     return expired;
   }
 
-  /** @param backup from `list` */
+  /**
+   * Reads a backup's manifest.
+   * @param backup from `list`
+   */
   async readManifest(backup: Backup): Promise<Manifest> {
     return parseManifest(await text(this.#dump(backup, manifestPath)), backup.id);
   }
 
-  /** Throws after the last chunk if the checksum differs. */
+  /** Streams a backup's archive. Throws after the last chunk if the checksum differs. */
   async *readArchive(backup: Backup, { archiveSha256 }: Manifest): AsyncGenerator<Buffer> {
     const hash = createHash('sha256');
     for await (const chunk of this.#dump(backup, archivePath)) {
@@ -124,7 +127,7 @@ export class BackupRepository {
     await text(this.#run(['init'], timeoutsMs.open));
   }
 
-  /** Each attempt has its own id, so that a manifest never refers to the remains of an earlier one. */
+  /** Uploads the archive. Each attempt has its own id, so that a manifest never refers to the remains of an earlier one. */
   async #saveArchive(cluster: ClusterIdentity, archive: ArchiveSource): Promise<{ backup: Backup; archiveSha256: string }> {
     const backup = { id: randomBytes(6).toString('hex'), ...cluster, atMs: Date.now(), bytes: 0 };
     const hash = createHash('sha256');
@@ -165,7 +168,7 @@ export class BackupRepository {
 
 const hasCode = (error: unknown, code: string): boolean => error instanceof RegentError && error.code === code;
 
-/** Snapshots of other programs are ignored, and so never deleted. */
+/** Parses a restic snapshot as a part of a backup. Snapshots of other programs are ignored, and so never deleted. */
 function parsePart({ id: snapshotId, paths: [path], tags }: ResticSnapshot): readonly Part[] {
   const tag = (name: string): string => tags.find((each) => each.startsWith(`${name}=`))?.slice(name.length + 1) ?? '';
   const backup = {

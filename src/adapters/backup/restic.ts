@@ -8,7 +8,7 @@ import type { RepositoryAccess } from './access.ts';
 
 export interface ResticOptions {
   readonly signal?: AbortSignal | undefined;
-  /** Must end when its signal aborts. If it throws, so does the command. */
+  /** Produces restic's standard input, and must end when its signal aborts. If it throws, so does the command. */
   readonly input?: (signal: AbortSignal) => AsyncIterable<Buffer> | Iterable<Buffer>;
   /** The longest time without input or output. */
   readonly idleTimeoutMs: number;
@@ -100,7 +100,7 @@ function backendOptions({ location, variables }: RepositoryAccess): readonly str
   return ['--option', `sftp.command=ssh ${options.map((option) => `-o${option}`).join(' ')} ${parsed.destination} -s sftp`];
 }
 
-/** restic 0.14 exits with status 1 for every error, so only its message tells them apart. */
+/** Converts restic's error output to an error. restic 0.14 exits with status 1 for every error, so only its message tells them apart. */
 function failure({ location, variables }: RepositoryAccess, stderr: string): RegentError {
   if (stderr.includes('wrong password or no key found'))
     return new RegentError('REGENT_BACKUP_PASSWORD', `wrong password for the backup repository ${location}`, {

@@ -58,7 +58,10 @@ async function patch(etcd: EtcdJsonClient, key: string, fields: object): Promise
   if (!isDeepStrictEqual(JSON.parse(value), resource)) await etcd.put(key, value);
 }
 
-/** calico-node does this on Kubernetes. The address is reserved in a routed network too, so that VXLAN can be enabled later. */
+/**
+ * Reserves the host's VXLAN tunnel address, as calico-node does on Kubernetes. The address is reserved in a routed network too, so that
+ * VXLAN can be enabled later.
+ */
 async function reserveTunnelAddress(etcd: EtcdJsonClient, host: CalicoHost): Promise<void> {
   const cidr = blockOf(tunnelAddress(host), blockBits);
   const id = cidr.replace('/', '-');
@@ -74,15 +77,18 @@ async function reserveTunnelAddress(etcd: EtcdJsonClient, host: CalicoHost): Pro
   );
 }
 
-/** The network's profile admits only containers, which would shut out the daemons and the gateways. */
+/**
+ * Stores a policy that admits the control hosts. The network's profile admits only containers, which would shut out the daemons and the
+ * gateways.
+ */
 async function admitHosts(etcd: EtcdJsonClient, { name, hosts }: CalicoNetwork): Promise<void> {
   const nets = hosts.filter(({ isAdmitted }) => isAdmitted).flatMap((host) => [`${host.address}/32`, `${tunnelAddress(host)}/32`]);
   await storePolicy(etcd, `${name}-control-hosts`, admitting(nets, `has(${name})`), 'replace');
 }
 
 /**
- * Matches by address, because a replacement may have its predecessor's name. Pools are deleted last, so that an interrupted call can
- * resume.
+ * Deletes the Calico records of former hosts. Matches by address, because a replacement may have its predecessor's name. Pools are deleted
+ * last, so that an interrupted call can resume.
  */
 async function evictFormerHosts(etcd: EtcdJsonClient, network: CalicoNetwork): Promise<void> {
   const { hosts, hostRange } = network;

@@ -20,7 +20,7 @@ export async function readEndpoints(servers: EtcdServers): Promise<readonly Owne
   return endpointsIn((await createEtcdJsonClient(servers).list(endpointsPrefix)).keys);
 }
 
-/** Ignores entries of other kinds. */
+/** Parses the workload endpoints among these entries. */
 export function endpointsIn(entries: readonly KeyValue[]): readonly OwnedEndpoint[] {
   return entries
     .filter(({ key }) => key.startsWith(endpointsPrefix))

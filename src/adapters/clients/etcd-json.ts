@@ -149,6 +149,7 @@ const toKeyValue = (raw: RawKeyValue): KeyValue => ({
 });
 
 /**
+ * Creates a client for etcd's JSON gateway.
  * @param servers tried in turn if one does not respond, also for watches
  * @param timeoutMs timeout of a call at one endpoint
  * @param checkWatchMs interval of the check that a watch has missed nothing
@@ -275,7 +276,10 @@ export function createEtcdJsonClient(servers: EtcdServers, timeoutMs = 5_000, ch
       const streams = new Set<ClientRequest>();
       let nextCheck: NodeJS.Timeout | undefined;
       let checkedState = '';
-      /** A missed put shows as a newer key, and a missed deletion in the count, which ignores the revision filter. */
+      /**
+       * Whether the watch has missed nothing since the last check. A missed put shows as a newer key, and a missed deletion in the count,
+       * which ignores the revision filter.
+       */
       const isUnchanged = async (endpoint: string): Promise<boolean> => {
         const seen = lastRevision;
         const newer = { ...rangeOf(prefix), min_mod_revision: String(seen + 1n), keys_only: true, limit: 1 };
@@ -375,7 +379,10 @@ interface WatchMessage {
   };
 }
 
-/** @returns the authorization header; `anonymous` if authentication is disabled */
+/**
+ * Logs in to etcd with the `name:password` in a file.
+ * @returns the authorization header; `anonymous` if authentication is disabled
+ */
 async function logIn(send: Request, endpoint: string, file: string, timeoutMs: number): Promise<OutgoingHttpHeaders> {
   const [name = '', password = ''] = (contentOf(file)?.toString('utf8') ?? '').trim().split(/:(.*)/s);
   try {

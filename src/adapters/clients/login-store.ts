@@ -39,7 +39,10 @@ const retryMs = 500;
 
 const loginsPrefix = (clusterName: string): string => `/regent/${clusterName}/logins/`;
 export const accountsKey = (clusterName: string): string => `${loginsPrefix(clusterName)}accounts`;
-/** Gateways cannot write this key, so a daemon never returns to an earlier login key. The tilde keeps it out of `listState`. */
+/**
+ * The etcd key that names the current login key. Gateways cannot write this key, so a daemon never returns to an earlier login key. The
+ * tilde keeps it out of `listState`.
+ */
 export const keyIdKey = (clusterName: string): string => `/regent/${clusterName}/~login-key`;
 
 export const readKeyId = async (etcd: EtcdJsonClient, clusterName: string): Promise<string> =>

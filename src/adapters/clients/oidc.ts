@@ -119,7 +119,10 @@ export async function beginLogin(provider: Provider, oidc: OidcClient, redirectU
   return { url: url.href, flow };
 }
 
-/** @throws {Error} unless the code yields an ID token with a valid signature, issuer, audience, expiry and nonce */
+/**
+ * Exchanges the callback's authorization code for tokens, and returns the sign-on.
+ * @throws {Error} unless the code yields an ID token with a valid signature, issuer, audience, expiry and nonce
+ */
 export async function finishLogin(
   provider: Provider,
   oidc: OidcClient,

@@ -10,7 +10,7 @@ interface Receipt {
   readonly failure: string | null;
 }
 
-/** Sorts after the incidents, and so lies outside the state that any release's daemon loads and restores. */
+/** The key prefix for egress routing. It sorts after the incidents, outside the state that any release's daemon loads and restores. */
 export const channelPrefix = (cluster: string): string => `/regent/${cluster}/~routing/`;
 export const policyKey = (cluster: string): string => `${channelPrefix(cluster)}policy`;
 export const receiptKey = (cluster: string, host: string): string => `${channelPrefix(cluster)}hosts/${host}`;

@@ -28,7 +28,10 @@ export const rootAccount = 'root';
 /** A member's certificate cannot expire while the daemon is down, because Mesos kills the containers sooner, at the failover timeout. */
 const memberLifetimeMs = 30 * 24 * 3600 * 1000;
 
-/** @throws {RegentError} `REGENT_OLDER_CONTAINERS` if there is no CA yet, but containers have already been launched */
+/**
+ * Loads or creates the CA of the cluster etcd.
+ * @throws {RegentError} `REGENT_OLDER_CONTAINERS` if there is no CA yet, but containers have already been launched
+ */
 export async function openEtcdAuthority(clusterName: string, store: Pick<ClusterStore, 'secret' | 'load'>): Promise<EtcdAuthority> {
   const create = async (): Promise<string> => {
     const { intents } = await store.load();

@@ -23,7 +23,10 @@ export class EtcdClients {
     };
   }
 
-  /** @param address the dotted IPv4 address of the member's container */
+  /**
+   * Returns the cached client for a member, or creates one.
+   * @param address the dotted IPv4 address of the member's container
+   */
   at(address: string): Etcd3 {
     const known = this.#clients.get(address);
     if (known !== undefined) return known;

@@ -32,8 +32,8 @@ const containersQuery: AgentQuery<readonly Container[]> = {
 };
 
 /**
- * The engine's methods reject with `REGENT_MESOS_UNREACHABLE`, `REGENT_MESOS_REFUSED` or `REGENT_MESOS_CONTAINER`.
- *
+ * Creates a container engine for the Mesos containerizer. The engine's methods reject with `REGENT_MESOS_UNREACHABLE`,
+ * `REGENT_MESOS_REFUSED` or `REGENT_MESOS_CONTAINER`.
  * @param agents `host:port` of each agent, whose processes must be visible from this one
  * @param access the masters' connection settings, which also apply to agents
  * @param requestTimeoutMs timeout of a request to an agent
@@ -47,7 +47,10 @@ export function createMesosContainers(agents: readonly string[], access: AgentAc
     return containers;
   }
 
-  /** Asks no agent while the listed executor lives: commands in containers compete with the agents for the CPU, and can starve them. */
+  /**
+   * Returns the pid of a container's executor. Asks no agent while the listed executor lives: commands in containers compete with the
+   * agents for the CPU, and can starve them.
+   */
   async function pidOf(id: string): Promise<number> {
     const known = executors.get(id);
     if (known !== undefined && known.startTime !== null && known.startTime === startTimeOf(known.pid)) return known.pid;

@@ -38,7 +38,7 @@ export interface MesosClient {
 
 const defaultTimeoutMs = 10_000;
 
-/** Throws `REGENT_USAGE` if the master address is invalid. */
+/** Creates a client for Mesos' scheduler API. Throws `REGENT_USAGE` if the master address is invalid. */
 export function createMesosClient(options: MesosClientOptions): MesosClient {
   const { encoding = 'protobuf', timeoutMs = defaultTimeoutMs, principal } = options;
   const masters = typeof options.masters === 'string' ? parseMasters(options.masters) : options.masters;

@@ -8,7 +8,10 @@ import { countableOf, thousandthsOf } from '../../protocols/mesos/resources.ts';
 import { tryJson } from '../../util/json.ts';
 import { msUntilEvacuation } from './maintenance.ts';
 
-/** Returns no events for a message that no statechart needs. Inverse offers are reported later, by maintenance.ts. */
+/**
+ * Converts a Mesos message to statechart events. Returns no events for a message that no statechart needs. Inverse offers are reported
+ * later, by maintenance.ts.
+ */
 export function toSubscriptionEvents(message: SchedulerEvent): readonly SubscriptionEvent[] {
   switch (message.type) {
     case 'SUBSCRIBED':
@@ -35,7 +38,7 @@ export function toSubscriptionEvents(message: SchedulerEvent): readonly Subscrip
   }
 }
 
-/** Ignores an inverse offer without an agent: it asks for resources anywhere, which identifies none of Regent's containers. */
+/** Converts an inverse offer to an event. One without an agent is ignored, because it identifies none of Regent's containers. */
 export function toInverseOffer({ id, agent_id }: InverseOffer): readonly SubscriptionEvent[] {
   return agent_id === undefined ? [] : [{ type: 'mesos.inverseOffers', offers: [{ offerId: id.value, agentId: agent_id.value }] }];
 }

@@ -132,7 +132,7 @@ export async function agentCapacities(access: MesosAccess, timeoutMs: number): P
   return capacities.every(({ cpusMillis, memMillis }) => cpusMillis > 0 && memMillis > 0) ? capacities : [];
 }
 
-/** Agents and tasks come from one response, so they are consistent with each other. */
+/** Reads the active agents and the tasks from one response, so that they are consistent with each other. */
 export async function readInventory(access: MesosAccess): Promise<MesosInventory> {
   const state = await getState(access);
   const { tasks = [], pending_tasks: pending = [], unreachable_tasks: unreachable = [] } = state.get_tasks ?? {};

@@ -259,7 +259,7 @@ export function openSubscription(
   };
 }
 
-/** The JSON decoder checks no types, so this validates the event: a string in place of a message must not reach the scheduler. */
+/** Decodes and validates an event. The JSON decoder checks no types, and a string in place of a message must not reach the scheduler. */
 function decodeEvent({ bytes, start, end }: RecordDecoder, encoding: Encoding): SchedulerEvent {
   const event = decode('scheduler.Event', bytes, encoding, start, end);
   if (encoding === 'json') {

@@ -47,7 +47,10 @@ function refuse(problem: string, next = 'docs/notifications.md describes the fil
   throw new UsageError(`notify: ${problem}`, { next });
 }
 
-/** @throws {UsageError} if the file is unreadable, readable by others, or invalid */
+/**
+ * Reads the notification settings from a file.
+ * @throws {UsageError} if the file is unreadable, readable by others, or invalid
+ */
 export async function readNotifyConfig(file: string, site?: SiteProxy): Promise<NotifyConfig> {
   const unreadable = (error: unknown): never => refuse(errorMessageOf(error));
   const stats = await stat(file).catch(unreadable);
@@ -56,7 +59,10 @@ export async function readNotifyConfig(file: string, site?: SiteProxy): Promise<
   return parseNotifyConfig(await readFile(file, 'utf8').catch(unreadable), site);
 }
 
-/** @throws {UsageError} */
+/**
+ * Parses the YAML of the notification settings.
+ * @throws {UsageError} if it is invalid
+ */
 export async function parseNotifyConfig(text: string, site: SiteProxy = {}): Promise<NotifyConfig> {
   // With this schema, a password such as 007 or `no` stays text.
   const document = (await import('yaml')).parseDocument(text, { schema: 'failsafe', logLevel: 'error' });

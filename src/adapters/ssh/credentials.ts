@@ -53,7 +53,10 @@ interface Installation {
 
 const digestOf = (text: string): string => createHash('sha256').update(text).digest('hex');
 
-/** @param configFiles further files that belong to a full installation */
+/**
+ * Creates the installer of the containers' certificates and configuration files.
+ * @param configFiles further files that belong to a full installation
+ */
 export function createCredentials(
   pool: ConnectionPool,
   trust: Trust,

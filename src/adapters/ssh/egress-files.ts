@@ -19,7 +19,7 @@ export interface EgressOptions {
 /** The image's `egress` service. */
 const relayUrl = 'http://127.0.0.1:3128';
 
-/** Returns the files. The variables of `none` also work with any list, so that a change reaches running kernels. */
+/** Returns a container's egress files. The variables of `none` also work with any list, so that a change reaches running kernels. */
 export function egressFiles({ taskId, address }: Node, options: EgressOptions): readonly NodeFile[] {
   const { clusterName, isRouted = false, hasSiteProxy = false } = options;
   const entries = options.egress?.() ?? ['direct'];

@@ -7,7 +7,7 @@ import type { NodeFile } from './credentials.ts';
 export interface JupyterOptions {
   /** Token of Jupyter's REST API and pages. Read at each use, because it can be rotated. */
   readonly jupyterToken: string;
-  /** A deposed daemon's token may be revoked, so it must not install it. Default: active. */
+  /** Whether this daemon is active. A deposed daemon's token may be revoked, so it must not install it. Default: active. */
   readonly isActive?: () => boolean;
   /** The same in all containers, so that a browser's session survives a failover. */
   readonly cookieSecret: string;

@@ -9,7 +9,7 @@ import type { ConnectionPool } from './pool.ts';
 
 /** These commands also work on a container that this daemon has not provisioned. */
 export interface TokenCommands {
-  /** False for the Jupyter of an earlier release. */
+  /** Whether the container's Jupyter can reload its token. That of an earlier release cannot. */
   canReloadToken(node: Node, hostKeyFingerprint: string, signal: AbortSignal): Promise<boolean>;
   /** Resolves once Jupyter has revoked the previous token and its logins and connections, or if Jupyter is not running. */
   applyToken(node: Node, hostKeyFingerprint: string, signal: AbortSignal): Promise<void>;
@@ -56,7 +56,10 @@ export function tokenCommands(
   };
 }
 
-/** `null` if there is no response. Avoids /api/status, which queries the kernels and fails while one starts or exits. */
+/**
+ * Probes Jupyter, and returns the HTTP status, or `null` if there is no response. Avoids /api/status, which queries the kernels and fails
+ * while one starts or exits.
+ */
 async function httpStatus(address: string, { jupyterToken: token, baseUrl = '/' }: JupyterOptions): Promise<number | null> {
   try {
     const { statusCode, body } = await request(`http://${address}:${jupyterPort}${baseUrl}api/me`, {

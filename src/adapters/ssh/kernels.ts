@@ -43,7 +43,7 @@ function parseSaved(text: string): SavedKernels | null {
   }
 }
 
-/** False for an image of an earlier release, whose kernels stop with its Jupyter. */
+/** Whether the container has a kernel supervisor. In an image of an earlier release, kernels stop with Jupyter. */
 export async function hasKernelSupervisor(pool: ConnectionPool, node: Node, signal: AbortSignal): Promise<boolean> {
   return (await pool.run(node, 'checking for a kernel supervisor', script('kernels', 'supported'), signal)) !== '';
 }

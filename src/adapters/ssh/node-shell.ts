@@ -19,18 +19,18 @@ import { createTrust, revocationFile, type TrustOptions } from './trust.ts';
 
 export interface NodeShellOptions extends TrustOptions, CredentialOptions, JupyterOptions, HealthOptions, EgressOptions {
   readonly port?: number;
-  /** Read at each installation. Default: none. */
+  /** Returns the users' secrets for each installation. Default: none. */
   readonly userSecrets?: () => readonly UserSecret[];
 }
 
 interface FileCommands {
   /** Installs the current configuration files. Needs no `provision` by this daemon. */
   reinstall(node: Node, hostKeyFingerprint: string, signal: AbortSignal): Promise<void>;
-  /** Does the same, and resolves to whether the container's image passes secrets to notebooks. */
+  /** Installs the current configuration files, and resolves to whether the container's image passes secrets to notebooks. */
   installSecrets(node: Node, hostKeyFingerprint: string, signal: AbortSignal): Promise<boolean>;
   /** Resolves to the free MiB of the container's own disk, followed by those of the notebooks' storage; `NaN` if unknown. */
   measureDisks(node: Node, signal: AbortSignal): Promise<readonly number[]>;
-  /** Needs no `provision` by this daemon. */
+  /** Writes the daemon's report to a container, even one that this daemon has not provisioned. */
   writeReport(node: Node, report: DaemonReport, signal: AbortSignal): Promise<void>;
 }
 

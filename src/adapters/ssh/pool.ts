@@ -23,7 +23,10 @@ export class ConnectionPool {
     this.#port = port;
   }
 
-  /** Reconnects if necessary. Aborting rejects this caller only, and leaves the connection open for the others. */
+  /**
+   * Returns the container's shared connection, and reconnects if necessary. Aborting rejects this caller only, and leaves the connection
+   * open for the others.
+   */
   connection(node: Node, signal: AbortSignal): Promise<SshConnection> {
     const shared = this.#connections.get(nodeKey(node)) ?? this.#open(node);
     return new Promise((resolve, reject) => {
@@ -105,7 +108,10 @@ export class ConnectionPool {
   }
 }
 
-/** A dead container's address may go to another one before Mesos reports the death. Without a pinned key, only the hostname shows that. */
+/**
+ * Returns the connection after checking that it reaches the expected container. A dead container's address may go to another one before
+ * Mesos reports the death. Without a pinned key, only the hostname shows that.
+ */
 async function identified(connection: SshConnection, { taskId, address }: Node): Promise<SshConnection> {
   try {
     const { exitCode, stdout } = await connection.run('echo "$HOSTNAME"', { signal: AbortSignal.timeout(identifyMs) });

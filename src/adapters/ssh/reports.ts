@@ -16,7 +16,7 @@ export function watchReports(pool: ConnectionPool, node: Node, onEvent: (event: 
   const controller = new AbortController();
   let following: { stop(): void } | undefined;
   let followingKernels: { stop(): void } | undefined;
-  /** A killed container breaks its connections long before Mesos reports it, so check here whether its etcd has died. */
+  /** Reports a broken connection, and whether etcd has died. A killed container breaks its connections long before Mesos reports it. */
   const reportDisconnect = async (why: string): Promise<void> => {
     const hasDied = await hasListenerExited(node.address, Number(new URL(clientUrlOf(node.address)).port), etcdExitTimeoutMs);
     if (controller.signal.aborted) return;

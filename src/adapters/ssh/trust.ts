@@ -27,9 +27,12 @@ interface TrustFile {
 }
 
 export interface Trust {
-  /** @param keys the output of read-keys.sh */
+  /**
+   * Returns a container's SSH trust files.
+   * @param keys the output of read-keys.sh
+   */
   filesFor(node: Node, keys: string): readonly TrustFile[];
-  /** The only one of those files that depends on the container's hostname. */
+  /** Returns the host certificate, the only trust file that depends on the container's hostname. */
   hostCertificate(node: Node, keys: string): TrustFile;
   given(node: Node): Issuance;
   /** Whether the files must be reissued, because the keys have changed or the certificates are past half their lifetime. */
@@ -111,7 +114,10 @@ export function createTrust({ clusterName, names, authority, now = Date.now }: T
 /** An earlier release issued certificates with these key ids and neither serial nor expiry, so they are revoked by id. */
 const legacyCertificateKinds = ['user', 'host'];
 
-/** If the user's key is corrupt, only that user's logins to other containers fail; the installation still succeeds. */
+/**
+ * Returns the certificate, or a placeholder if it cannot be issued. If the user's key is corrupt, only that user's logins to other
+ * containers fail; the installation still succeeds.
+ */
 function orPlaceholder(certificate: () => string): string {
   try {
     return certificate();

@@ -46,7 +46,10 @@ export function createRouteStore(
     return closed;
   }
 
-  /** Falls back to the mirrored route if another client deleted or corrupted the key, because epochs must only increase. */
+  /**
+   * Returns the stored route. Falls back to the mirrored route if another client deleted or corrupted the key, because epochs must only
+   * increase.
+   */
   function effectiveRoute(standing: StoredEntry | null): JupyterRoute {
     const last = mirror.get(key.route);
     if (last !== null && (standing === null || isTampered(standing))) return readValue({ key: key.route, value: last }, parseStoredRoute);
@@ -54,8 +57,7 @@ export function createRouteStore(
   }
 
   /**
-   * Returns `null` for a route without a valid signature.
-   *
+   * Parses a stored route, and returns `null` if it has no valid signature.
    * @throws {RegentError} if the value is not a route
    */
   function readVerifiedRoute(standing: StoredEntry): JupyterRoute | null {
@@ -64,8 +66,8 @@ export function createRouteStore(
   }
 
   /**
-   * The active daemon reads the route when the outcome of a write is unknown. That write may still be in flight, so the current value is
-   * written again, which makes the delayed write fail its revision check (`./regent lab exposure --mutant doubt-only-read`).
+   * Writes the current route again after a write with an unknown outcome. If that write is still in flight, it then fails its revision
+   * check (`./regent lab exposure --mutant doubt-only-read`).
    */
   async function rewriteRoute(standing: KeyValue | null, route: JupyterRoute): Promise<void> {
     const isRestored = mirror.get(key.route) !== null && (standing === null || isTampered(standing));
@@ -79,7 +81,10 @@ export function createRouteStore(
     return { route: effectiveRoute(standing), unchangedGuard: unchangedGuard(key.route, standing) };
   }
 
-  /** Compares the revision, not the value, because an abandoned write may arrive after the same value has been written again. */
+  /**
+   * Writes the route if it is unchanged and this daemon is active. Compares the revision, not the value, because an abandoned write may
+   * arrive after the same value has been written again.
+   */
   async function writeRoute(unchangedGuard: Compare, next: JupyterRoute, meanwhile: 'read' | 'written'): Promise<void> {
     const written = { put: key.route, value: signed(next) };
     const revision = await etcd

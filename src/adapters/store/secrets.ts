@@ -84,8 +84,9 @@ export function sealSecret({ bytes: key }: SealingKey, secret: string | Buffer, 
 }
 
 /**
+ * Decrypts a stored secret.
  * @throws {RegentError} `REGENT_KEY_FILE` if it was sealed with another key; `REGENT_SECRET_SPOILT` if it is corrupt or was sealed for
- * another name or cluster
+ *   another name or cluster
  */
 export function openSecret(key: SealingKey, stored: string, place: SecretLocation): string {
   const [, sealedWith, bound] = boundForm.exec(stored) ?? [];

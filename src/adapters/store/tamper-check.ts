@@ -9,7 +9,7 @@ import { isCorrupt, type StoredEntry } from './values.ts';
 export interface TamperCheck {
   readonly signed: (route: JupyterRoute) => string;
   readonly isForged: (entry: StoredEntry) => boolean;
-  /** The value is malformed or forged, or is a route of a past epoch. */
+  /** Whether the value is malformed or forged, or is a route of a past epoch. */
   readonly isTampered: (entry: StoredEntry) => boolean;
 }
 

@@ -29,7 +29,10 @@ export interface StoredEntry {
 /** A parser returns `undefined` for an invalid value. */
 type Parser<T> = (value: unknown) => T | undefined;
 
-/** @throws {RegentError} `REGENT_STORE_CORRUPT`, which names the key and what to do */
+/**
+ * Parses a stored value.
+ * @throws {RegentError} `REGENT_STORE_CORRUPT`, which names the key and what to do
+ */
 export function readValue<T>({ key, value }: StoredEntry, parse: Parser<T>): T {
   const parsed = tryValue(value, parse);
   if (parsed === undefined)

@@ -7,7 +7,7 @@ import { requireKnownAgent } from '../../targets/operations/known-agent.ts';
 import { printResult, type Output } from '../../util/output.ts';
 import { timeoutMsOf } from '../../targets/operations/deadline.ts';
 
-/** Returns when the agent is empty and the cluster is healthy. */
+/** Drains an agent, and returns when it is empty and the cluster is healthy. */
 export async function drain(options: Options, output: Output, [agent = '']: readonly string[]): Promise<number> {
   const startedMs = performance.now();
   const timeoutMs = timeoutMsOf(options);

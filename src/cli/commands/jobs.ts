@@ -44,7 +44,7 @@ function parseDuration(flag: string, text: string): number {
   return ms;
 }
 
-/** In the largest unit that is exact, as the options take it. */
+/** Formats a duration in the largest unit that is exact, as the options take it. */
 function formatDuration(ms: number): string {
   if (ms > 0 && ms % 3_600_000 === 0) return `${ms / 3_600_000}h`;
   return ms > 0 && ms % 60_000 === 0 ? `${ms / 60_000}m` : `${ms / 1000}s`;

@@ -46,7 +46,10 @@ export async function recover(options: RecoverOptions, output: Output): Promise<
   return 0;
 }
 
-/** @param chosen the task id that `--from` selects */
+/**
+ * Describes the planned recovery for the operator.
+ * @param chosen the task id that `--from` selects
+ */
 function describeRecovery({ quorumLoss, containers, snapshots: [newest] }: ClusterStatus, chosen: string | undefined): readonly string[] {
   const taskId = chosen ?? quorumLoss?.survivor;
   const survivor = containers.find((container) => container.taskId === taskId);
@@ -66,7 +69,10 @@ function describeRecovery({ quorumLoss, containers, snapshots: [newest] }: Clust
 
 const restoreCommand = ({ file }: Snapshot): string => `\`./regent recover --snapshot ${file} --yes\``;
 
-/** A recovered cluster takes a snapshot at once, so `newest` then no longer selects the one from before the loss. */
+/**
+ * Advises how to restore the last snapshot if it may be ahead of the survivor. A recovered cluster takes a snapshot at once, so `newest`
+ * then no longer selects the one from before the loss.
+ */
 function adviseAhead({ quorumLoss, snapshots }: ClusterStatus, chosen: string | undefined): readonly string[] {
   const newest = findSnapshot('newest', snapshots);
   if (newest === undefined || newest.isFormer || quorumLoss?.revision === undefined) return [];

@@ -8,7 +8,7 @@ import { kernelWaitOf, untilMoved } from '../../targets/operations/kernel-wait.t
 import { printResult, type Output } from '../../util/output.ts';
 import { timeoutMsOf } from '../../targets/operations/deadline.ts';
 
-/** Returns when the cluster is healthy at the new size. */
+/** Resizes the cluster, and returns when it is healthy at the new size. */
 export async function scale(options: Options, output: Output, [containers = '']: readonly string[]): Promise<number> {
   const size = Number(containers);
   if (!isSize(size))

@@ -12,7 +12,7 @@ import { printResult, type Output } from '../../util/output.ts';
 /** The daemon may wait for another step first, and then for the transfer. */
 const requestTimeoutMs = 60_000;
 
-/** Returns when Jupyter serves on the new leader. */
+/** Moves the leadership, and returns when Jupyter serves on the new leader. */
 export async function switchover(options: Options, output: Output, [wanted]: readonly string[]): Promise<number> {
   const countdown = startCountdown(options);
   const { name, api, requireOperatorApi } = await findCluster(options);

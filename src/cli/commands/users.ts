@@ -24,7 +24,10 @@ const usage = { next: 'Run `./regent users --help`.' };
 /** Longer than the daemon waits for the gateways. */
 const deadline = { timeoutMs: 30_000 };
 
-/** Exits with 1 if a gateway has not confirmed a change that takes access away, or if a removed user's jobs may still run. */
+/**
+ * Runs an action of `regent users`. Exits with 1 if a gateway has not confirmed a change that takes access away, or if a removed user's
+ * jobs may still run.
+ */
 export async function users(options: UsersOptions, output: Output, args: readonly string[]): Promise<number> {
   const [action = 'list', name, role] = args;
   const run = prepare(action, name, role, options);

@@ -103,7 +103,7 @@ async function purge(leader: Login, { path, id, options }: Request, output: Outp
   printResult(output, { path, id, purged: true }, `Purged ${what}.`);
 }
 
-/** Without an id, the newest that is preferred, or else the newest. */
+/** Finds a version by id. Without an id, returns the newest preferred version, or else the newest. */
 async function findVersion(
   leader: Login,
   { path, id }: Request,

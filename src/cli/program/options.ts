@@ -57,7 +57,7 @@ export function withTimeout(command: Command, fallback?: string): Command {
   return command.option('--timeout <DURATION>', 'stop waiting after this long, such as 90s; the operation continues', fallback);
 }
 
-/** For a command that removes containers. */
+/** Adds `--timeout`, the wait for busy kernels, to a command that removes containers. */
 export function withKernelTimeout(command: Command, also = ''): Command {
   return command.option('--timeout <DURATION>', `wait this long for a container's busy kernels, then interrupt them (default: 10m)${also}`);
 }

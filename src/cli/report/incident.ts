@@ -12,7 +12,7 @@ export const reportHeading = 'Regent report of';
 /** This section must be the last, because a recording extends to the end of its file. */
 export const recordingTitle = 'recording of the latest incident';
 
-/** Both texts are empty if there was no incident. */
+/** Reads the latest incident's summary and recording. Both texts are empty if there was no incident. */
 export async function readLatestIncident({ api, requireOperatorApi }: Cluster): Promise<{ summary: string; recording: string }> {
   requireOperatorApi();
   const { failovers, incidents = [] } = await api.call(getHistory, undefined);

@@ -51,14 +51,14 @@ const patterns: readonly RegExp[] = [
 
 const hasBothCases = (text: string): boolean => [/[A-Z]/g, /[a-z]/g].every((kind) => (text.match(kind)?.length ?? 0) >= 5);
 
-/** Keys in base64 or base64url, and single lines of PEM. Paths and identifiers rarely mix both cases for this long. */
+/** Redacts keys in base64 or base64url, and single lines of PEM. Paths and identifiers rarely mix both cases for this long. */
 const withoutBase64 = (text: string): string =>
   [/[A-Za-z\d+/]{40,}=*/g, /[\w-]{32,}/g].reduce(
     (rest, encoded) => rest.replace(encoded, (run) => (hasBothCases(run) && /[\d+=]/.test(run) ? redacted : run)),
     text,
   );
 
-/** A line that was cut may end in the start of a secret, which no pattern recognizes. */
+/** Removes the last word of a truncated line. It may be the start of a secret, which no pattern recognizes. */
 const withoutCutWord = (line: string): string =>
   line.endsWith(' characters more)') ? line.replace(/(?<=^|[\s"])[^\s"]*(?=… \(\d+ characters more\)$)/, '') : line;
 
@@ -83,7 +83,7 @@ export function passwordsOf(values: SettingValues): readonly string[] {
   return [...passwordsIn(values), ...inFiles];
 }
 
-/** Also shortens very long lines. */
+/** Redacts these passwords and anything that looks like a secret, and shortens very long lines. */
 export function redact(text: string, passwords: readonly string[]): string {
   const redactor = createRedactor(passwords.flatMap((password) => [password, JSON.stringify(password).slice(1, -1)]));
   const clean = (line: string): string => {

@@ -18,7 +18,10 @@ type BackupKind = 'scheduled' | 'manual' | 'adHoc';
 export interface SchedulerOptions extends Pick<BackupStatus, 'repository' | 'intervalMs'> {
   /** `null` if the interval counts from the last backup. */
   readonly time: TimeOfDay | null;
-  /** `mustExist` is set once the repository has held a backup: creating it again could write to the mount point of a missing disk. */
+  /**
+   * Takes a scheduled backup. `mustExist` is set once the repository has held a backup: creating it again could write to the mount point of
+   * a missing disk.
+   */
   readonly scheduledJob: (signal: AbortSignal, mustExist: boolean) => Promise<BackupResult>;
   /** This cluster's latest backup in the configured repository. */
   readonly findLatest: (signal: AbortSignal) => Promise<Backup | null>;
@@ -55,8 +58,8 @@ export class BackupScheduler {
   }
 
   /**
-   * Call this when the daemon becomes active. The repository's latest backup determines when the next is due. If the repository is
-   * unreachable, the next backup reports that.
+   * Starts the schedule when the daemon becomes active. The repository's latest backup determines when the next is due. If the repository
+   * is unreachable, the next backup reports that.
    */
   start(): Promise<void> {
     const { loadHistory, findLatest, repository } = this.#options;
@@ -70,7 +73,10 @@ export class BackupScheduler {
     });
   }
 
-  /** @throws {RegentError} `REGENT_NOT_NOW` on a daemon that is not active, or the job's error */
+  /**
+   * Queues a backup, and resolves to its result.
+   * @throws {RegentError} `REGENT_NOT_NOW` on a daemon that is not active, or the job's error
+   */
   async request(repository: string, job: BackupJob, signal: AbortSignal, kind: BackupKind = 'manual'): Promise<BackupResult> {
     if (!this.#isActive) throw new RegentError('REGENT_NOT_NOW', 'this daemon is not the active one', { next: 'Run `./regent status`.' });
     return this.#queue.add('', () => this.#run(repository, job, AbortSignal.any([signal, this.#stopping.signal]), kind));
@@ -128,7 +134,7 @@ export class BackupScheduler {
     }
   }
 
-  /** A backup to another repository must not hide the state of the configured one. */
+  /** Updates the backup history. A backup to another repository must not hide the state of the configured one. */
   async #record(repository: string, change: Partial<BackupHistory>): Promise<void> {
     if (repository !== (this.#options.repository ?? repository)) return;
     this.#history = { ...this.#history, ...change };

@@ -70,7 +70,7 @@ async function readState(daemon: DaemonContext, warn: (message: string) => void)
 
 type LiveSettings = Partial<Pick<Settings, 'nodes' | 'cpus' | 'mem' | 'image' | 'logLevel' | 'kernels' | 'egress'>>;
 
-/** `scale` and `apply` override the settings that the daemon started with. */
+/** Returns the values of `scale` and `apply`, which override the settings that the daemon started with. */
 export function changedAtRunTime({ size, applied }: Pick<ClusterStatus, 'size' | 'applied'>): LiveSettings {
   if (applied === undefined) return { nodes: size };
   return {
@@ -84,7 +84,10 @@ export function changedAtRunTime({ size, applied }: Pick<ClusterStatus, 'size' |
   };
 }
 
-/** Prefers a follower, to spare the kernels. The choice is random, so that one broken container cannot fail every retry. */
+/**
+ * Chooses the container to back up from, and returns its SSH options. Prefers a follower, to spare the kernels. The choice is random, so
+ * that one broken container cannot fail every retry.
+ */
 function chooseSource(daemon: DaemonContext): SshOptions {
   const { containers } = daemon.status();
   const followers = containers.filter(isActiveFollower);

@@ -137,7 +137,7 @@ function unapplied(expected: Readonly<Record<string, string>>, settings: Setting
     .map(({ flag }) => `${flag} is not applied: ${flag === 'nodes' ? 'run `./regent scale N`' : 'restart the daemon to change it'}`);
 }
 
-/** Gives a daemon that has just started time to find the leader, which the plan names. */
+/** Throws if the cluster is paused or unmanaged. Gives a daemon that has just started time to find the leader, which the plan names. */
 async function requireServing(actor: ClusterActor): Promise<void> {
   const isKnown = (snapshot: Snapshot): boolean => snapshot.hasTag('paused') || snapshot.context.leader !== null;
   await waitFor(actor, isKnown, { timeout: limits.adoptMs }).catch(() => undefined);

@@ -10,7 +10,7 @@ import type { Feature } from '../context.ts';
 
 const progressEveryMs = 1_000;
 
-/** A daemon that takes no backups never loads this code. */
+/** Imports the backup code on demand, so that a daemon that takes no backups never loads it. */
 const load = () => import('../backup/take-backup.ts');
 
 export const backups: Feature = (daemon) => {

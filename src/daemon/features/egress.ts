@@ -26,6 +26,7 @@ const applyTimeoutMs = 8_000;
 const keyOf = (nodes: readonly Node[]): string => nodes.map(nodeKey).toSorted().join();
 
 /**
+ * Creates the feature that enforces the `egress` setting.
  * @param routers the names of the hosts that route egress
  * @param readClosed the addresses and networks of the hosts, the control plane and the containers
  * @param neighbours where the host's other clusters listen
@@ -39,7 +40,7 @@ export function egress(
     const entries = (): readonly string[] => egressInEffect(settings, actor.getSnapshot().context.orders);
     let readStored: ReturnType<typeof storedNodesReader> | undefined;
     let stored: readonly StoredNode[] = [];
-    /** Only the store has the host keys. It is read when the containers change, and during a pause. */
+    /** Returns the containers with their host keys. Reads the store when the containers change, and during a pause. */
     const readNodes = async (): Promise<readonly StoredNode[]> => {
       const isCurrent = actor.getSnapshot().hasTag('serving') && keyOf(stored) === keyOf(nodes());
       if (!isCurrent) stored = await (readStored ??= storedNodesReader(settings))();
@@ -70,7 +71,7 @@ export function egress(
       clearTimeout(timer);
       if (!isStopped) timer = setTimeout(() => void check(), checkEveryMs);
     };
-    /** Resolves to `null`, or to the reason for a failure. A failed check is retried. */
+    /** Reconciles egress, and resolves to `null` or to the reason for a failure. A failed check is retried. */
     async function check(): Promise<string | null> {
       try {
         const work = await queues.add('check', () => (isStopped ? Promise.resolve([]) : keeper.reconcile()));

@@ -33,7 +33,10 @@ export function logins(daemon: Context): void {
   }
 
   const isOn = settings.logins === true;
-  /** A token that was known on one side of the switch must give no access on the other, whether to a removed editor or to a viewer. */
+  /**
+   * Stores the login configuration, and rotates the token if logins were switched on or off. A token that was known on one side of the
+   * switch must give no access on the other, whether to a removed editor or to a viewer.
+   */
   async function applySwitch(): Promise<void> {
     // An update reports damaged accounts before any rotation. While logins are off, they do not matter.
     const stored = await accounts.withKey(async () =>

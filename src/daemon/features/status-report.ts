@@ -11,7 +11,10 @@ const reportEveryMs = 5_000;
 const checkEveryMs = 1_000;
 const writeTimeoutMs = 4_000;
 
-/** @param probeReplicas may be slow, which does not delay a report */
+/**
+ * Creates the feature that reports the cluster's status to Jupyter.
+ * @param probeReplicas may be slow, which does not delay a report
+ */
 export function statusReport(probeReplicas: (cluster: string) => Promise<Replicas>, probeEveryMs: number = 10_000): Feature {
   return ({ settings, actor, shell, nodes, status, log, onActive, onStop }) => {
     const stopped = new AbortController();

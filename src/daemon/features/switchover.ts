@@ -12,7 +12,7 @@ export const switchover: Feature = ({ api, actor, status, onEvent, onFullDisk })
   const settle = (isSettled: (snapshot: ClusterSnapshot) => boolean, timeout: number): Promise<unknown> =>
     waitFor(actor, isSettled, { timeout }).catch(() => undefined);
 
-  /** `null` leaves the choice to the transfer, which knows nothing about disks. */
+  /** Chooses the next leader if a follower's disk is full. Otherwise returns `null`, which leaves the choice to the transfer. */
   const defaultCandidate = ({ context }: ClusterSnapshot): string | null => {
     const followers = context.healthy.filter((taskId) => switchoverObstacle(context, taskId) === null);
     if (!followers.some((taskId) => onFullDisk.has(taskId))) return null;

@@ -24,12 +24,15 @@ export class FailoverStore {
     this.#options = options;
   }
 
-  /** Oldest first, including the entries that are not stored yet. @throws an error of `ClusterStore.secret` */
+  /**
+   * Lists the failovers, oldest first, including those that are not stored yet.
+   * @throws an error of `ClusterStore.secret`
+   */
   list(): Promise<readonly Failover[]> {
     return this.#options.exclusively(async () => withFailovers(await this.#read(), this.#unsaved));
   }
 
-  /** Resolves when the entry is stored, and retries until then. */
+  /** Stores a failover, and retries until that succeeds. */
   add(failover: Failover): Promise<void> {
     const { exclusively, onError, retryMs } = this.#options;
     this.#unsaved = withFailovers(this.#unsaved, [failover]);
@@ -49,7 +52,10 @@ export class FailoverStore {
     this.#unsaved = this.#unsaved.filter((entry) => !entries.includes(entry));
   }
 
-  /** The value is authenticated, so it needs no validation. Any error but its absence must propagate, or a write would drop entries. */
+  /**
+   * Reads the stored failovers. The value is authenticated, so it needs no validation. Any error but its absence must propagate, or a write
+   * would drop entries.
+   */
   async #read(): Promise<readonly Failover[]> {
     const absent = new Error('no history');
     try {

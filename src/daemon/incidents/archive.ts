@@ -34,7 +34,10 @@ export class IncidentArchive {
   #written = { sinceMs: 0, bytes: 0 };
   #shownAsLeader: readonly string[] = [];
 
-  /** @param onCorrupt called with the error if a record was not written by a daemon; it then counts as absent */
+  /**
+   * Creates an archive in this store.
+   * @param onCorrupt called with the error if a record was not written by a daemon; it then counts as absent
+   */
   constructor(store: IncidentStore, now: () => number, onCorrupt: (error: unknown) => void) {
     this.#store = store;
     this.#now = now;
@@ -46,7 +49,10 @@ export class IncidentArchive {
     this.#index = null;
   }
 
-  /** Oldest first. @throws {RegentError} `REGENT_UNKNOWN_FORMAT`, as do all other methods */
+  /**
+   * Lists the stored incidents, oldest first.
+   * @throws {RegentError} `REGENT_UNKNOWN_FORMAT`, as do all other methods
+   */
   async list(): Promise<readonly Incident[]> {
     return (await this.#load()).incidents;
   }
@@ -55,7 +61,7 @@ export class IncidentArchive {
     return (await this.#load()).shownAsLeader ?? [];
   }
 
-  /** Takes effect with the next write. */
+  /** Notes the containers that are called NAME-0. They are stored with the next write. */
   noteShownAsLeader(taskIds: readonly string[]): void {
     this.#shownAsLeader = taskIds;
   }
@@ -70,7 +76,7 @@ export class IncidentArchive {
     return baseline?.frameworkId === frameworkId && epoch - baseline.epoch <= 2 ? this.#read('baseline') : null;
   }
 
-  /** Resolves to false if the hourly budget does not allow it. */
+  /** Stores a recording of the healthy state. Resolves to false if the hourly budget does not allow it. */
   async saveBaseline(baseline: BaselineTag, recording: Buffer): Promise<boolean> {
     const index = await this.#load();
     if (this.#spentShare() >= 0.5) return false;

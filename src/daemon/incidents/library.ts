@@ -19,7 +19,7 @@ export class IncidentLibrary implements Archive {
     this.#clock = clock;
   }
 
-  /** Oldest first. */
+  /** Lists the incidents, oldest first. */
   list(): Promise<readonly Incident[]> {
     return this.#recorder.read((archive) => archive.list());
   }

@@ -133,7 +133,9 @@ export class IncidentRecorder {
     this.#schedule(isRecovered ? saveDelayMs : Math.min(maxSaveIntervalMs, Math.max(firstSaveDelayMs, (atMs - open.openedMs) / 2)));
   }
 
-  /** Returns whether the change is worth recording. Routine audits change the facts too, and would crowd out the rest. */
+  /**
+   * Notes new facts, and returns whether the change is worth recording. Routine audits change the facts too, and would crowd out the rest.
+   */
   #noteFacts(facts: ClusterFacts, atMs: number): boolean {
     this.#actor.send({
       type: 'cluster.observed',
@@ -193,7 +195,7 @@ export class IncidentRecorder {
     return this.#marks[0]?.seq ?? 0;
   }
 
-  /** Keeps a timer that is due sooner. */
+  /** Schedules a save, unless one is due sooner. */
   #schedule(delayMs: number): void {
     const { clock } = this.#options;
     const dueMs = clock.now() + delayMs;
@@ -259,12 +261,12 @@ export class IncidentRecorder {
     return summary.earlier?.id ?? (last?.id ?? 0) + 1;
   }
 
-  /** An incident that is stored as ongoing, and that this daemon does not continue, ended with `down`. */
+  /** Marks an ongoing incident that this daemon does not continue as stopped, because it ended with `down`. */
   async #closeAbandoned(last: Incident | undefined): Promise<void> {
     if (last?.outcome === 'ongoing') await this.#options.archive.save({ ...last, outcome: 'stopped' }, null);
   }
 
-  /** A daemon that loses its power can store nothing, so it stores the healthy state in advance, whenever that has changed. */
+  /** Stores the healthy state if it has changed. This happens in advance, because a daemon that loses power can store nothing. */
   async #storeBaseline(): Promise<void> {
     const { archive, feed } = this.#options;
     await this.#closeAbandoned((await archive.list()).at(-1));

@@ -132,7 +132,7 @@ class JoinedFeed {
     this.feed.replay({ ...event, seq: this.feed.state.seq + 1, atMs } as FeedEvent);
   }
 
-  /** Every process counts its actors from `x:0`. The ids also occur in snapshots and facts. */
+  /** Prefixes the actor ids in a value, because every process counts its actors from `x:0`. The ids also occur in snapshots and facts. */
   #renamed<T>(value: T): T {
     return JSON.parse(JSON.stringify(value).replaceAll(/(?<=[:,[])"(x:\d+)"/g, `"${this.#part}/$1"`)) as T;
   }

@@ -62,7 +62,10 @@ function timesFrom(schedule: Schedule, fromMs: number | null): readonly number[]
   return times;
 }
 
-/** @param nodes the containers to ask, best first */
+/**
+ * Creates the operations of the jobs API.
+ * @param nodes the containers to ask, best first
+ */
 export function createJobActions(scheduler: Scheduler, askJobs: AskJobs, nodes: () => readonly Node[], cluster: ClusterFacts): JobActions {
   const described = (job: Job): DescribedJob => ({
     ...job,

@@ -12,7 +12,10 @@ type JobsActor = ActorRefFrom<typeof jobsMachine>;
 /** Twice this is below the deadline of the API's client. */
 const waitMs = 7_000;
 
-/** Parameters may be passwords. The inspector, its recordings and `report` copy only enumerable fields. */
+/**
+ * Makes the request's definition non-enumerable, because parameters may be passwords. The inspector, its recordings and `report` copy only
+ * enumerable fields.
+ */
 const withHiddenDefinition = (request: JobRequest): JobRequest =>
   'definition' in request ? Object.defineProperty({ ...request }, 'definition', { enumerable: false }) : request;
 
@@ -32,14 +35,14 @@ export class Scheduler {
     return this.#actor?.getSnapshot().context;
   }
 
-  /** The latest that this daemon has seen, also during a pause. */
+  /** The latest ledger that this daemon has seen, also during a pause. */
   get lastLedger(): Ledger | null {
     const ledger = this.context?.ledger;
     if (ledger?.isRestored === false) this.#ledger = ledger;
     return this.#ledger;
   }
 
-  /** Waits for the first load. */
+  /** Resolves to the ledger once it has been loaded. */
   ledger(): Promise<Ledger> {
     return this.#until(() => this.lastLedger);
   }

@@ -16,7 +16,7 @@ import type { Counters } from './counters.ts';
 /** Below Prometheus' default scrape timeout, so that a hanging disk does not hide the other metrics. */
 const collectorTimeoutMs = 4_000;
 
-/** A standby reports only on itself and on the bricks of its host. */
+/** Returns a function that collects the metrics. A standby reports only on itself and on the bricks of its host. */
 export function createCollector(daemon: DaemonContext, counters: Counters): () => Promise<string> {
   const readNodes = storedNodesReader(daemon.settings);
   const clients = new EtcdClients(daemon.etcdAuthority);

@@ -17,7 +17,10 @@ const restartMs = 60_000;
 /** As in the alert RegentDegraded. */
 const repairMs = 600_000;
 
-/** @param survey lists the hosts of a deployment. Without it, the hosts are the Mesos agents that have run a container. */
+/**
+ * Watches the cluster, and returns a function that lists the findings for notifications.
+ * @param survey lists the hosts of a deployment. Without it, the hosts are the Mesos agents that have run a container.
+ */
 export function watchCluster(daemon: DaemonContext, survey?: SurveyHosts): (outbox: Outbox) => Findings {
   const { settings, shell, scheduler, log } = daemon;
   const failingSinceMs = new Map<string, number>();

@@ -6,7 +6,7 @@ export type BackupLocation =
 
 export const locationForms = 'a folder, sftp:USER@HOST:PATH, sftp://USER@HOST:PORT//PATH or s3:HOST/BUCKET, without a password';
 
-/** Returns `null` for an unsupported location. Locations appear in logs, so one that contains a password is invalid. */
+/** Parses a repository's location; `null` if it is unsupported. Locations appear in logs, so one that contains a password is invalid. */
 export function parseLocation(text: string): BackupLocation | null {
   if (/\p{Cc}/u.test(text)) return null;
   if (text.startsWith('/')) return { kind: 'folder' };

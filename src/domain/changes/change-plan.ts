@@ -18,8 +18,7 @@ export interface RunningCluster {
 }
 
 /**
- * A change that agrees with the rollout in progress, or is empty, resumes that rollout.
- *
+ * Plans a change of the running cluster. A change that agrees with the rollout in progress, or is empty, resumes that rollout.
  * @throws {RegentError} `REGENT_NOT_NOW` if a different rollout is in progress
  */
 export function planChange(change: Change, cluster: RunningCluster): ChangePlan {

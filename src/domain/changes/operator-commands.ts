@@ -65,7 +65,10 @@ export function drain(orders: StoredCommands, hostname: string): StoredCommands 
   return orders.drained.includes(hostname) ? orders : { ...orders, drained: [...orders.drained, hostname].toSorted() };
 }
 
-/** @param waitMs `undefined` restores the default */
+/**
+ * Returns the commands with a new timeout for busy kernels.
+ * @param waitMs `undefined` restores the default
+ */
 export function withKernelWait(
   { kernelWaitsMs, ...orders }: StoredCommands,
   cause: PlannedCause,

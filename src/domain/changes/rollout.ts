@@ -55,7 +55,10 @@ export function nextRollout(latest: Rollout | undefined, from: ContainerSpec, to
 
 const knownSpecs = ({ from, to, superseded }: Rollout): readonly ContainerSpec[] => [from, to, ...superseded];
 
-/** The outcome of the last rollout overrides the daemon's settings, except for a value that no rollout has seen: that was edited since. */
+/**
+ * Returns the container spec that applies outside a rollout. The outcome of the last rollout overrides the daemon's settings, except for a
+ * value that no rollout has seen: that was edited since.
+ */
 export function settledSpec(configured: ContainerSpec, rollout: Rollout | undefined): ContainerSpec {
   if (rollout === undefined) return configured;
   if (isActive(rollout)) return rollout.from;
@@ -73,7 +76,10 @@ export function launchSpec(configured: ContainerSpec, rollout: Rollout | undefin
   return oldMembers.length === size - 1 ? rollout.to : rollout.from;
 }
 
-/** An earlier release recorded no spec. Its containers are replaced by a rollout, and kept by a rollback. */
+/**
+ * Whether the rollout must replace the container. An earlier release recorded no spec. Its containers are replaced by a rollout, and kept
+ * by a rollback.
+ */
 function isOutdated(rollout: Rollout, { spec }: Pick<Container, 'spec'>): boolean {
   if (isAdvancing(rollout)) return !isSameSpec(spec, rollout.to);
   return rollout.phase === 'rollingBack' && spec !== undefined && !isSameSpec(spec, rollout.from);
@@ -84,7 +90,7 @@ export function isOnTrial(rollout: Rollout | undefined, { spec }: Pick<Container
   return (rollout?.phase === 'canary' || rollout?.phase === 'rollingBack') && isSameSpec(spec, rollout.to);
 }
 
-/** Followers first, so that Jupyter moves only once. */
+/** Lists the outdated containers, followers first, so that Jupyter moves only once. */
 export function replacementOrder(rollout: Rollout, { containers, leader }: RolloutView): readonly string[] {
   return containers
     .filter((container) => isOutdated(rollout, container))
@@ -92,7 +98,10 @@ export function replacementOrder(rollout: Rollout, { containers, leader }: Rollo
     .toSorted((a, b) => Number(a === leader) - Number(b === leader));
 }
 
-/** @param checked task ids of the new containers that have passed the health check */
+/**
+ * Decides the next step of a rollout.
+ * @param checked task ids of the new containers that have passed the health check
+ */
 export function nextStep(rollout: Rollout, view: RolloutView, checked: readonly string[]): RolloutStep {
   const { size, containers, leader, isServing, shortage } = view;
   const updated = isAdvancing(rollout) ? containers.filter(({ spec }) => isSameSpec(spec, rollout.to)) : [];

@@ -138,7 +138,7 @@ export function isProvisioned({ phase }: ContainerReport): boolean {
   return phase === 'joining' || phase === 'member' || phase === 'outOfReach' || phase === 'condemned';
 }
 
-/** Returns `undefined` if the task is not the current task of any slot. */
+/** Returns a task's report, or `undefined` if it is not the current task of any slot. */
 export function reportOfTask(reports: ContainerReports, taskId: string): ContainerReport | undefined {
   return Object.values(reports).find((report) => report.taskId === taskId);
 }

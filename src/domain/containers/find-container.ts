@@ -3,7 +3,10 @@ import type { ContainerStatus } from '../monitoring/status.ts';
 
 export type NamedContainer = Pick<ContainerStatus, 'name' | 'taskId' | 'address'>;
 
-/** @throws {UsageError} if no container has that hostname or task id */
+/**
+ * Finds a container by hostname or task id.
+ * @throws {UsageError} if no container has that hostname or task id
+ */
 export function findContainer(wanted: string, containers: readonly NamedContainer[]): NamedContainer {
   const found = containers.find(({ name, taskId }) => name === wanted || taskId === wanted);
   if (found !== undefined) return found;
@@ -11,7 +14,10 @@ export function findContainer(wanted: string, containers: readonly NamedContaine
   throw new UsageError(`no container is called "${wanted}"`, { next: `There are: ${known.join(', ') || 'none'}.` });
 }
 
-/** @throws {UsageError} also if the container has no address */
+/**
+ * Returns a container's task id and address.
+ * @throws {UsageError} if the container is unknown or has no address
+ */
 export function findRunningContainer(wanted: string, containers: readonly NamedContainer[]): { taskId: string; address: string } {
   const { taskId, address } = findContainer(wanted, containers);
   if (address === null) throw new UsageError(`the container ${wanted} is not running`, { next: 'Run `./regent status`.' });

@@ -30,7 +30,7 @@ export function parseHostsTable(text: string, clusterName: string): Map<string, 
   return found;
 }
 
-/** Excludes task ids and the hostnames of other clusters: `regent-2-0` does not belong to the cluster `regent`. */
+/** Whether the name is NAME-k for this cluster: `regent-2-0` does not belong to the cluster `regent`. */
 function isNameOf(clusterName: string, name: string): boolean {
   return name.startsWith(`${clusterName}-`) && /^\d+$/.test(name.slice(clusterName.length + 1));
 }

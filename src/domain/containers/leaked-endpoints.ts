@@ -27,7 +27,10 @@ export function isUnaccounted(endpoints: readonly EndpointOwner[], { name, taskI
   );
 }
 
-/** Also requires that the endpoints' agents are active, because the Mesos master's task list is complete only for active agents. */
+/**
+ * Whether the endpoints belong to this cluster, but to no task that it or Mesos knows. Also requires that the endpoints' agents are active,
+ * because the Mesos master's task list is complete only for active agents.
+ */
 export function isLeaked(endpoints: readonly EndpointOwner[], cluster: Cluster, mesos: MesosInventory): boolean {
   return (
     isUnaccounted(endpoints, { ...cluster, taskIds: [...cluster.taskIds, ...mesos.taskIds] }) &&

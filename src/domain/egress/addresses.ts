@@ -28,7 +28,10 @@ export function isCidr(text: string): boolean {
   return isAddress(text.replace(/\/(0|[1-9]\d*)$/, '')) && ipaddr.isValidCIDR(text);
 }
 
-/** @param networks addresses, or networks in CIDR notation */
+/**
+ * Whether an address is in any of the networks.
+ * @param networks addresses, or networks in CIDR notation
+ */
 export function isInAny(text: string, networks: readonly string[]): boolean {
   const address = effectiveAddress(text);
   return networks.some((network) => {

@@ -23,10 +23,10 @@ export const hostPortsOf = (entries: readonly string[]): readonly number[] =>
 /** Whether the setting needs the egress proxy. With `direct`, containers get no proxy variables, and only Calico's policies apply. */
 export const isProxied = (entries: readonly string[]): boolean => !entries.includes('none') && !entries.includes('direct');
 
-/** The last label starts with a letter, so that no resolver reads the name as an address. */
+/** Whether the text is a DNS name. Its last label must start with a letter, so that no resolver reads it as an address. */
 export const isName = (text: string): boolean => text.length <= 253 && /^(\w([\w-]{0,61}\w)?\.)*[a-z]([\w-]{0,61}\w)?$/.test(text);
 
-/** Returns `null` if the entry is malformed, or names a destination that is always blocked. */
+/** Parses an egress entry. Returns `null` if the entry is malformed, or names a destination that is always blocked. */
 export function parseRule(entry: string): Rule | null {
   if (isCidr(entry)) return entry.endsWith('/0') || !isAlwaysBlocked(entry.replace(/\/.*/, '')) ? { pattern: entry, port: null } : null;
   const [, bracketed, plain, port] = /^(?:\[(.*:.*)\]|([^:]+))(?::([1-9]\d{0,4}))?$/.exec(entry) ?? [];

@@ -11,7 +11,10 @@ export interface EtcdLimits {
 /** etcd's documentation recommends at most 8 GiB, and etcd's own backend quota must be set above this one. */
 export const maxEtcdQuotaMib = 4096;
 
-/** @param quotaMib the `etcd-quota` setting; default: an eighth of the memory, at most 256 */
+/**
+ * Derives etcd's limits from a container's memory.
+ * @param quotaMib the `etcd-quota` setting; default: an eighth of the memory, at most 256
+ */
 export function etcdLimits(memMib: number, quotaMib = Math.min(256, Math.floor(memMib / 8))): EtcdLimits {
   return { quotaMib, heapMib: Math.floor(memMib / 3), raftEntries: Math.min(5_000, Math.floor(memMib / 12)) };
 }

@@ -37,7 +37,10 @@ function apply(held: Value, operation: Operation): Value | undefined {
   return isSwapped ? operation.value : held;
 }
 
-/** @param operations the history of one initially empty register; the caller omits reads that got no response */
+/**
+ * Whether a register's history is linearizable.
+ * @param operations the history of one initially empty register; the caller omits reads that got no response
+ */
 export function isLinearizable(operations: readonly Operation[]): boolean {
   const head = entriesOf(operations);
   const seen = new Set<string>();

@@ -18,7 +18,10 @@ export interface Advice {
   readonly message: string;
 }
 
-/** @param statuses the members' responses to the latest poll */
+/**
+ * Describes a quorum loss: the most up-to-date survivor, and the hosts that must stay off.
+ * @param statuses the members' responses to the latest poll
+ */
 export function quorumLossOf(reports: ContainerReports, statuses: readonly MemberStatus[]): QuorumLoss {
   const members = possibleMembers(reports);
   const best = mostAdvanced(statuses.filter(({ taskId }) => members.some((member) => member.taskId === taskId)));
@@ -32,7 +35,10 @@ export function quorumLossOf(reports: ContainerReports, statuses: readonly Membe
   };
 }
 
-/** @param loss `undefined` for a daemon of an earlier release, which does not report it */
+/**
+ * Returns the operator's steps after a quorum loss.
+ * @param loss `undefined` for a daemon of an earlier release, which does not report it
+ */
 export function adviceFor(loss: QuorumLoss | undefined): Advice {
   const hosts = loss?.hostsToKeepOff ?? [];
   const hasNoSurvivor = loss?.survivor === null;

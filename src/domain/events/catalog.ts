@@ -53,7 +53,7 @@ export function createEvent<Code extends EventCode>(code: Code, fields: EventFie
   return { code, severity, fields: fields as unknown, sentence: render(fields) } as RegentEvent;
 }
 
-/** Equal for repetitions of an event. */
+/** Returns a key that is equal for repetitions of an event. */
 export const eventKey = ({ code, fields }: RegentEvent): string => `${code} ${JSON.stringify(fields)}`;
 
 const logLevels = { info: 'info', warning: 'warn', error: 'error' } as const;

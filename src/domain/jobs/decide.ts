@@ -102,7 +102,10 @@ export function decide(before: Ledger, observation: Observation, requests: reado
   return { ledger: new Ledger({ head: head + 1, renames: renames.map(({ id }) => id) }, after), writer, starts, answers, events };
 }
 
-/** The original cluster may have run anything since the copy was made, and may still be running. */
+/**
+ * Pauses a restored job, and marks its active and due runs as unknown. The original cluster may have run anything since the copy was made,
+ * and may still be running.
+ */
 function restored(job: Job, throughMs: number): Job {
   const unknown = { status: 'unknown', reason: 'the jobs were restored from an earlier copy', endedMs: throughMs } as const;
   const ended = mapRuns(job, (run) => (isActive(run) ? unknown : null));

@@ -61,7 +61,7 @@ export class Ledger {
     return this.state.restoredThroughMs !== undefined;
   }
 
-  /** `Infinity` if no job has a schedule. */
+  /** The earliest due time of any job; `Infinity` if no job has a schedule. */
   get nextMs(): number {
     return Math.min(...this.#jobs.map(({ nextMs }) => nextMs ?? Infinity));
   }
@@ -100,7 +100,10 @@ export const damagedLedger = (why: string): RegentError =>
     next: 'No job runs. Restore a backup, or move /shared/.jupyter/jobs away and add the jobs again.',
   });
 
-/** The notebook user can write the ledger, so the daemon trusts none of it. @throws {RegentError} `REGENT_JOBS_DAMAGED` */
+/**
+ * Validates a stored job. The notebook user can write the ledger, so the daemon trusts none of it.
+ * @throws {RegentError} `REGENT_JOBS_DAMAGED`
+ */
 export function parseJob(value: unknown): Job {
   const fail = (field: string): never => {
     throw damagedLedger(`invalid ${field}`);

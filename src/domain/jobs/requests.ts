@@ -22,7 +22,10 @@ export type JobCommand =
 /** `id` becomes the id of an added job, or the `requestId` of a run. */
 export type JobRequest = JobCommand & { readonly id: string };
 
-/** @throws {RegentError} if the request is refused */
+/**
+ * Returns the jobs after a request.
+ * @throws {RegentError} if the request is refused
+ */
 export function applyRequest(jobs: readonly Job[], request: JobRequest, nowMs: number): readonly Job[] {
   if (request.kind === 'refresh') return jobs;
   if (request.kind === 'add') return jobs.some(({ id }) => id === request.id) ? jobs : added(jobs, request.id, request.definition, nowMs);

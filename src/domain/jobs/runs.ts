@@ -15,7 +15,10 @@ export function withRun(job: Job, run: NewRun): Job {
   return { ...job, runs: [...job.runs, added] };
 }
 
-/** @param change returns `null` for a run that stays as it is */
+/**
+ * Applies a change to each of a job's runs.
+ * @param change returns `null` for a run that stays as it is
+ */
 export function mapRuns(job: Job, change: (run: JobRun) => Partial<JobRun> | null): Job {
   const runs = job.runs.map((run) => {
     const changed = change(run);

@@ -36,7 +36,7 @@ function timeWords(pattern: CronPattern): string {
   return isAllDay ? `Every ${interval}` : `Every ${interval} from ${clock(first)} to ${clock(times.at(-1))}`;
 }
 
-/** Returns `null` if every day of the month matches. */
+/** Describes the days of the month that match; `null` if all do. */
 function dateWords({ day, lastDayOfMonth, lastWeekday, nearestWeekdays }: CronPattern): string | null {
   if (day.every(Boolean)) return null;
   const dates = [
@@ -48,7 +48,7 @@ function dateWords({ day, lastDayOfMonth, lastWeekday, nearestWeekdays }: CronPa
   return `${joined(dates)} of the month`;
 }
 
-/** Returns `null` if every day of the week matches. */
+/** Describes the days of the week that match; `null` if all do. */
 function weekdayWords({ dayOfWeek }: CronPattern): string | null {
   const flags = weekdays.map((_, k) => dayOfWeek[(k + 1) % 7]);
   const weekly = indexesOf(flags.map((flag) => flag !== 0 && flag !== lastWeekOnly));

@@ -37,7 +37,10 @@ export function zoneNamed(name: string): string {
   return zone;
 }
 
-/** @throws {UsageError} unless `nextDueMs` can use the schedule */
+/**
+ * Validates a cron schedule and its time zone.
+ * @throws {UsageError} unless `nextDueMs` can use the schedule
+ */
 export function checkSchedule({ schedule, timezone }: Schedule): void {
   zoneNamed(timezone);
   if (schedule === null) return;

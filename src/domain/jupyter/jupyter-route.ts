@@ -110,7 +110,7 @@ function isEpoch(value: unknown): value is number {
   return Number.isSafeInteger(value) && (value as number) >= 0;
 }
 
-/** Returns an empty object if the text is not a JSON object. */
+/** Parses a JSON object, and returns an empty one for any other text. */
 export function parseObject(text: string): Readonly<Record<string, unknown>> {
   try {
     const value: unknown = JSON.parse(text);

@@ -34,7 +34,10 @@ export function runsUntilMs(untilMs: number, askedMs: number, isConfirmed: boole
   return isConfirmed ? askedMs + servingLeaseMs : untilMs;
 }
 
-/** A container's statechart reports `lost`, or clears `etcdStarted`, only after a terminal status or the fencing delay. */
+/**
+ * Whether kernels may still run in the container. A container's statechart reports `lost`, or clears `etcdStarted`, only after a terminal
+ * status or the fencing delay.
+ */
 export function mayRunKernels({ etcdStarted, phase }: Pick<ContainerReport, 'etcdStarted' | 'phase'>): boolean {
   return etcdStarted && phase !== 'lost' && phase !== 'wanted';
 }

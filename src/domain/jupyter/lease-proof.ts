@@ -13,7 +13,7 @@ export interface LeaseProof {
   readonly remainingMs: number;
 }
 
-/** Returns `null` if the text is not a valid proof, such as the error page of an older node image. */
+/** Parses a lease proof. Returns `null` if the text is not a valid proof, such as the error page of an older node image. */
 export function parseLeaseProof(text: string): LeaseProof | null {
   const { container, remainingMs } = parseObject(text);
   if (typeof container !== 'string' || typeof remainingMs !== 'number') return null;

@@ -176,7 +176,7 @@ export function isFailsafe(state: Following, nowMs: number): boolean {
   return state.acted.container !== null && nowMs >= leasedUntilMs(state) && nowMs < state.provenUntilMs;
 }
 
-/** A renewed lease covers the route only after the key has been read under it. */
+/** Returns until when the lease covers the route. A renewed lease covers the route only after the key has been read under it. */
 function leasedUntilMs({ standing, trustedUntilMs }: Following): number {
   return standing === 'known' ? trustedUntilMs : Number.NEGATIVE_INFINITY;
 }
@@ -274,7 +274,10 @@ function handleInput(
   }
 }
 
-/** A proof is timed from its request, because the response may have been delayed or the gateway frozen. */
+/**
+ * Applies the response to a proof request. A proof is timed from its request, because the response may have been delayed or the gateway
+ * frozen.
+ */
 function afterProof(state: Following, proof: LeaseProof | null, nowMs: number): Following {
   if (state.provingSinceMs === null) return state;
   const provenUntilMs = isProofFor(state.known, proof) ? state.provingSinceMs + proof.remainingMs - trustMarginMs : state.provenUntilMs;
@@ -282,8 +285,8 @@ function afterProof(state: Following, proof: LeaseProof | null, nowMs: number): 
 }
 
 /**
- * If the lease lets the gateway open, the key is read before the renewal, so that the lease expires when reads fail. Otherwise the renewal
- * comes first.
+ * Starts a round that obtains or renews the lease and reads the route. If the lease lets the gateway open, the key is read before the
+ * renewal, so that the lease expires when reads fail. Otherwise the renewal comes first.
  */
 function beginRound(state: Following, nowMs: number, commands: FollowerCommand[]): Following {
   if (state.lease === null) {
@@ -385,7 +388,7 @@ function applyRoute(state: Following, wasLeased: boolean, nowMs: number, command
   return { state: next, commands };
 }
 
-/** A drain is allowed only if the closure directly follows the open route and requests one, and only until the deadline. */
+/** Whether the gateway may drain: the closure directly follows the open route and requests a drain, and the deadline has not passed. */
 function mayDrain({ known, acted, drainUntilMs }: Following, nowMs: number): boolean {
   const isRequested = known.container === null && known.drain === true && acted.container !== null && known.epoch === acted.epoch + 1;
   return isRequested && (drainUntilMs === null || nowMs < drainUntilMs);

@@ -9,7 +9,7 @@ export interface AllowList {
 
 const groupPrefix = 'group:';
 
-/** `null` unless the rule is a valid one for a group. */
+/** Returns the group that a rule names; `null` unless it is a valid group rule. */
 function groupOf(rule: string): string | null {
   try {
     return rule.startsWith(groupPrefix) ? decodeURIComponent(rule.slice(groupPrefix.length)) || null : null;

@@ -39,7 +39,10 @@ function requireAccount(logins: Logins, name: string): Account {
   return account;
 }
 
-/** A new operator token means that Jupyter's token was rotated, which ends all sessions, personal tokens and invitations. */
+/**
+ * Applies the login configuration. A new operator token means that Jupyter's token was rotated, which ends all sessions, personal tokens
+ * and invitations.
+ */
 export function configure(logins: Logins, config: LoginConfig | null, stamp: string): Logins {
   const isRotated = logins.config?.operatorDigest !== config?.operatorDigest;
   // A refresh token is kept only while it is used, and never goes to another provider.
@@ -80,7 +83,10 @@ export function addUser(logins: Logins, { name, role, invitation, isLocal = fals
 
 export const setRole = (logins: Logins, name: string, role: Role): Logins => withAccount(logins, { ...requireAccount(logins, name), role });
 
-/** An account of the provider gets no invitation, because a password would outlast its access there. */
+/**
+ * Revokes a user's credentials, and sets a new invitation. An account of the provider gets no invitation, because a password would outlast
+ * its access there.
+ */
 export function resetUser(logins: Logins, name: string, invitation: Account['invitation'], stamp: string): Logins {
   const account = revoked(requireAccount(logins, name), stamp);
   // This frees the name for a person whose id at the provider is new.
@@ -88,7 +94,7 @@ export function resetUser(logins: Logins, name: string, invitation: Account['inv
   return withAccount(logins, { ...account, sso, passwordHash: null, invitation: account.isLocal ? invitation : null });
 }
 
-/** Can be repeated. It also blocks an email that the allow-list could admit, but that has not logged in yet. */
+/** Removes a user, and can be repeated. It also blocks an email that the allow-list could admit, but that has not logged in yet. */
 export function removeUser(logins: Logins, name: string): Logins {
   if (logins.removed.some((each) => each.name === name)) return logins;
   const account = logins.config?.oidc != null && name.includes('@') ? findAccount(logins, name) : requireAccount(logins, name);
@@ -168,7 +174,7 @@ export function recordSso(before: Logins, profile: SsoProfile, stamp: string): L
   return withAccount(logins, { ...blank, name, stamp, role, sso });
 }
 
-/** If the list of ended sessions is full, all of the user's sessions end instead. */
+/** Ends a session. If the list of ended sessions is full, all of the user's sessions end instead. */
 export function logOut(logins: Logins, { name, id, expiresMs }: Session, stamp: string, nowMs: number): Logins {
   const account = requireAccount(logins, name);
   const loggedOut = [...account.loggedOut.filter((each) => nowMs < each.expiresMs), { id, expiresMs }];

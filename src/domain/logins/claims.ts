@@ -15,7 +15,10 @@ export const isEntra = (issuer: string): boolean =>
 export const isMultiTenant = (issuer: string): boolean =>
   isEntra(issuer) && /\/(common|organizations|consumers|\{tenantid\}|9188040d-6c67-4c5b-b112-36a304b66dad)(\/|$)/i.test(issuer);
 
-/** Some providers send the mark as text. Entra ID has only `xms_edov`, which says that the domain's owner is verified. */
+/**
+ * Whether the provider has verified the email. Some providers send the mark as text. Entra ID has only `xms_edov`, which says that the
+ * domain's owner is verified.
+ */
 const isVerified = (claims: Claims): boolean =>
   'email_verified' in claims ? String(claims['email_verified']) === 'true' : /^(true|1)$/i.test(String(claims['xms_edov']));
 

@@ -106,7 +106,7 @@ export function canonicalName(text: string): string | null {
 
 export const findAccount = ({ accounts }: Logins, name: string | null): Account | undefined => accounts.find((each) => each.name === name);
 
-/** `null` if the account has no access. */
+/** Returns an account's effective role; `null` if it has no access. */
 export function roleOf({ config }: Logins, { name, role, isLocal, sso }: Account): Role | null {
   if (isLocal) return role;
   if (config?.oidc == null || sso?.isSuspended === true) return null;

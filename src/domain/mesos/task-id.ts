@@ -1,4 +1,4 @@
-/** Task ids are readable, unique for the life of a cluster, and valid as etcd member and host names. */
+/** Builds a task id, which is readable, unique for the life of a cluster, and valid as an etcd member name and a hostname. */
 export function taskIdOf(clusterName: string, slot: number, generation: string, incarnation: number): string {
   return `${clusterName}-s${slot}-g${generation}-i${incarnation}`;
 }
@@ -15,8 +15,8 @@ export function incarnationOf(taskId: string | null): number {
 }
 
 /**
- * A container's own hostname is its task id. Any other form proves nothing: a containerizer may have replaced the hostname, and `verify`
- * names a container by its address.
+ * Whether the hostname belongs to another task. A container's own hostname is its task id. Any other form proves nothing: a containerizer
+ * may have replaced the hostname, and `verify` names a container by its address.
  */
 export function isOtherTask(hostname: string, taskId: string): boolean {
   return slotOf(hostname) !== null && slotOf(taskId) !== null && hostname !== taskId;

@@ -88,7 +88,7 @@ export function standInNotice({ mesos, calico }: Pick<DeploymentStatus, 'mesos' 
   return `the embedded ${embedded.join(' and ')} ${embedded.length === 1 ? 'stands' : 'stand'} in, for tests and evaluation only`;
 }
 
-/** At most one problem. Without a majority of the control hosts, `deploy` cannot replace any host. */
+/** Returns a problem if most control hosts are unreachable, in which case `deploy` cannot replace any host. */
 export function quorumProblems({ hosts }: DeploymentStatus): readonly HostProblem[] {
   const control = hosts.filter(({ isControl }) => isControl);
   const lost = control.filter(({ report }) => report === null).map(({ name }) => name);

@@ -8,7 +8,7 @@ export interface MetricsPorts {
   readonly gateway: number;
 }
 
-/** `null` if metrics are off. */
+/** Returns the metrics ports of the daemons and the gateway; `null` if metrics are off. */
 export function metricsPorts(setting: string | undefined, standbys = 0): MetricsPorts | null {
   const first = parseListen(setting ?? 'off');
   if (first === null) return null;

@@ -31,7 +31,10 @@ export interface Readiness {
 export const ready: Readiness = { ready: true, reason: null, message: 'ready' };
 export const unready = (reason: UnreadyReason): Readiness => ({ ready: false, reason, message: messages[reason] });
 
-/** @param status the HTTP status of Jupyter's answer to the probe; `null` if there was none */
+/**
+ * Converts the result of a probe of Jupyter to a readiness.
+ * @param status the HTTP status of Jupyter's answer to the probe; `null` if there was none
+ */
 export function readinessOfJupyter(status: number | null): Readiness {
   if (status === 507) return unready('storage_unwritable');
   // Node images of earlier releases lack the route. Their 404 still shows that Jupyter responds.

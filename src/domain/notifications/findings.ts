@@ -73,7 +73,10 @@ export function storageFinding(storage: 'unknown' | 'available' | 'unavailable')
   return { problem: { code: 'storage.unavailable', title: 'The storage is full or unavailable, so notebooks cannot be saved', advice } };
 }
 
-/** @param expiresMs 0 if there is no readable certificate */
+/**
+ * Reports whether the TLS certificate has expired or is about to.
+ * @param expiresMs 0 if there is no readable certificate
+ */
 export function certificateFinding(expiresMs: number, nowMs: number): Finding {
   if (expiresMs === 0) return {};
   if (expiresMs - nowMs > certificateWarningMs) return recovered('certificate', 'The TLS certificate has been renewed');

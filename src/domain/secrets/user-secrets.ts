@@ -30,7 +30,10 @@ const reservedNames: Readonly<Record<string, string>> = {
 
 const bytesOf = (text: string): number => new TextEncoder().encode(text).length;
 
-/** @throws {UsageError} unless the name is that of an environment variable which nothing in a container depends on */
+/**
+ * Validates a secret's name.
+ * @throws {UsageError} unless the name is that of an environment variable which nothing in a container depends on
+ */
 export function requireSecretName(name: string): void {
   if (!/^[A-Za-z_]\w{0,127}$/.test(name))
     throw new UsageError("a secret's name has up to 128 letters, digits and underscores, and does not start with a digit", {

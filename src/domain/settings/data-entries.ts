@@ -5,7 +5,7 @@ import { listOf } from './values.ts';
 export const dataPathOf = (entry: string): string => entry.replace(/:r[ow]$/i, '');
 export const isWritableEntry = (entry: string): boolean => /:rw$/i.test(entry);
 
-/** Only commas separate entries, because a path may contain spaces. */
+/** Applies `map` to each path in the list. Only commas separate entries, because a path may contain spaces. */
 function mapPaths(text: string, map: (path: string) => string): string {
   const entries = text.split(',').flatMap((entry) => entry.trim() || []);
   // An empty path must not resolve to the working directory.

@@ -33,7 +33,10 @@ function ownerOf(port: number, { listen, inspect, apiListen, metrics, standbys }
 export const withoutOwnPorts = (entries: readonly string[], ...clusters: readonly Listeners[]): readonly string[] =>
   entries.filter((entry) => hostPortsOf([entry]).every((port) => clusters.every((each) => ownerOf(port, each) === undefined)));
 
-/** @throws {UsageError} if `egress` names one of Regent's own ports, or a host port with `egress-mode: proxy` */
+/**
+ * Checks the host ports in `egress`.
+ * @throws {UsageError} if `egress` names one of Regent's own ports, or a host port with `egress-mode: proxy`
+ */
 export function requireOpenableHostPorts(settings: Listeners & Pick<Settings, 'egress' | 'egressMode'>): void {
   for (const port of hostPortsOf(settings.egress)) {
     const owner = ownerOf(port, settings);

@@ -9,13 +9,16 @@ import { requireOpenableHostPorts } from './host-ports.ts';
 
 /** One place that settings come from; later ones override earlier ones. */
 export interface SettingSource {
-  /** Such as `--nodes`, `REGENT_NODES` or `regent.yaml, key nodes`. */
+  /** Names where a setting was given, such as `--nodes`, `REGENT_NODES` or `regent.yaml, key nodes`. */
   readonly place: (flag: string) => string;
   /** Canonical text by flag name. */
   readonly values: Readonly<Record<string, string | undefined>>;
 }
 
-/** @throws {UsageError} if the text is not a valid value */
+/**
+ * Parses a setting's value.
+ * @throws {UsageError} if the text is not a valid value
+ */
 export function readSetting(
   { read, normalize, allowed, isList }: Pick<SettingSpec, 'read' | 'normalize' | 'allowed' | 'isList'>,
   given: string,

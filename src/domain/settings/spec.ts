@@ -38,7 +38,7 @@ export interface Setting<K extends string, T> extends ValueKind<T> {
 
 type Details = Pick<Setting<string, unknown>, 'help' | 'commands'> & Partial<Record<'flag' | 'placeholder' | 'allowed', string>>;
 
-/** The flag defaults to the key in kebab case. A setting without `fallback` is optional. */
+/** Declares a setting. The flag defaults to the key in kebab case. A setting without `fallback` is optional. */
 export function setting<K extends string, T>(key: K, kind: ValueKind<T>, details: Details & { fallback: NoInfer<T> }): Setting<K, T>;
 export function setting<K extends string, T>(key: K, kind: ValueKind<T>, details: Details): Setting<K, T | undefined>;
 export function setting<K extends string, T>(key: K, kind: ValueKind<T>, details: Details): Setting<K, T | undefined> {

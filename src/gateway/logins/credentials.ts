@@ -27,7 +27,10 @@ export function urlWithout(url: string, parameterStart = inQuery): string {
   return kept.length === 0 ? path : `${path}?${kept.join('&')}`;
 }
 
-/** @param headers alternating names and values */
+/**
+ * Removes the gateway's cookies and tokens from the headers.
+ * @param headers alternating names and values
+ */
 export function withoutCredentials(headers: readonly string[]): string[] {
   const kept: string[] = [];
   for (let k = 0; k < headers.length; k += 2) {

@@ -61,7 +61,7 @@ export class Directory {
     return this.#options.store.key.secret;
   }
 
-  /** The record is stored before the accounts are read, so that no removal overlooks a gateway that has the old ones. */
+  /** Registers this gateway, and then follows the accounts. In this order, no removal overlooks a gateway that has the old ones. */
   async start(): Promise<void> {
     await this.#confirm();
     this.#follow();
@@ -84,7 +84,10 @@ export class Directory {
     await withTimeout(deleted, 2_000).catch(() => undefined);
   }
 
-  /** Resolves when this gateway has seen the change, so that the user's next request finds it. @throws as `LoginStore.update` does */
+  /**
+   * Changes the stored accounts. Resolves when this gateway has seen the change, so that the user's next request finds it.
+   * @throws as `LoginStore.update` does
+   */
   async update(change: (logins: Logins) => Logins): Promise<Logins> {
     const after = await this.#options.store.update(change);
     const wanted = JSON.stringify(after);
@@ -106,7 +109,7 @@ export class Directory {
     retry(() => store.putEvent(slot, event), eventRetryMs, 10 * retryMs).catch((error: unknown) => this.#warn(errorMessageOf(error)));
   }
 
-  /** Admits no user until it has the key that the accounts name, and has read them again. */
+  /** Switches to another login key. Admits no user until it has the key that the accounts name, and has read them again. */
   async #changeKey(id: string): Promise<void> {
     if (this.#watch === undefined) return;
     this.#watch.stop();

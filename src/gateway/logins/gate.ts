@@ -62,7 +62,7 @@ export class Gate {
     return this.directory.logins?.config != null;
   }
 
-  /** Resolves to `null` if it has answered the request itself. */
+  /** Authenticates a request, and resolves to its admission. Resolves to `null` if it has answered the request itself. */
   async admit(request: IncomingMessage, response: ServerResponse, original: OriginalRequest): Promise<Admission | null> {
     if (!this.hasAccounts) await waitUntil(() => this.hasAccounts || response.destroyed, this.#options.waitMs, 50);
     const { logins } = this.directory;
@@ -105,7 +105,7 @@ export class Gate {
     return session && { session };
   }
 
-  /** regent_jupyter/logins/identity.py reads the header. */
+  /** Builds an admission that replaces the credentials with the identity header, which regent_jupyter/logins/identity.py reads. */
   #admission(url: string, identity: Identity | null): Admission {
     const claim = identity && `${identity.name} ${identity.role} ${identity.via}`;
     const added = claim === null ? [] : [identityHeader, `${claim} ${deriveKey(this.#identityKey, claim)}`];
@@ -124,7 +124,7 @@ export class Gate {
     }
   }
 
-  /** Also closes the connections of a user whose role has changed. */
+  /** Closes the connections whose credential is no longer valid, or whose user's role has changed. */
   #closeRevoked(): void {
     const { logins } = this.directory;
     for (const entry of this.#open) {
@@ -134,7 +134,7 @@ export class Gate {
   }
 }
 
-/** A CORS preflight has no credentials. The proxy has already refused every origin that is not allowed. */
+/** Accepts a CORS preflight, which has no credentials. The proxy has already refused every origin that is not allowed. */
 function allowPreflight(visit: Visit, origin: string): void {
   const headers = {
     'Access-Control-Allow-Origin': origin,

@@ -12,8 +12,8 @@ export const isTopLevel = (request: IncomingMessage): boolean =>
   isNavigation(request) && (request.headers['sec-fetch-dest'] ?? 'document') === 'document';
 
 /**
- * Answers a request for the login page that such a link has caused, and returns whether it did. The browser withholds the cookie at first,
- * but sends it when a page of this site asks again.
+ * Answers a request for the login page that a link from another site has caused, and returns whether it did. The browser withholds the
+ * cookie at first, but sends it when a page of this site asks again.
  */
 export function followLink(context: LoginContext, visit: Visit): boolean {
   const { request, query, next, config } = visit;

@@ -71,7 +71,7 @@ ${hasSso && markup`<p><a href="${baseUrl}login/sso${query}">Log in with single s
   return page('Log in', problem, content);
 }
 
-/** The tab stays on this page if the link is a download. */
+/** Renders the page that is shown while a link opens. The tab stays on this page if the link is a download. */
 export function openingPage(baseUrl: string, url: string): Page {
   const content = markup`<p>If no page opens and no download starts, <a href="${url}">continue here</a>.</p>
 <p><a href="${baseUrl}">Go to Jupyter</a></p>`;

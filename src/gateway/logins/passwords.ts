@@ -13,7 +13,7 @@ const pollMs = 50;
 /** An immediate refusal would let a guesser send as many requests as the gateway can answer. */
 const refusalDelayMs = 1_000;
 
-/** Keyboards differ in how they compose accented letters. */
+/** Hashes a password with Argon2id. It is normalized first, because keyboards differ in how they compose accented letters. */
 const derive = (password: string, nonce: Buffer, parameters: typeof cost): Promise<Buffer> =>
   promisify(argon2)('argon2id', { ...parameters, message: password.normalize('NFKC'), nonce, tagLength });
 

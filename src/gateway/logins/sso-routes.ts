@@ -21,7 +21,7 @@ const flowMs = 15 * 60_000;
 /** Anyone can start a login, but the provider is asked for its metadata only this often. */
 const discoveryMs = 5_000;
 
-/** A gateway without single sign-on never loads the library. */
+/** Imports the OIDC library on demand, so that a gateway without single sign-on never loads it. */
 const loadOidc = (): Promise<typeof Oidc> => import('../../adapters/clients/oidc.ts');
 
 export function ssoRoutes(context: LoginContext): Routes {

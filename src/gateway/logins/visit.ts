@@ -69,14 +69,14 @@ export class Visit {
     return safeNext(this.query.get('next'), this.config.baseUrl);
   }
 
-  /** A trusted proxy appends its client's address. Anything before that is the client's own claim. */
+  /** The client's address. A trusted proxy appends it to X-Forwarded-For, whose earlier entries are the client's own claim. */
   get address(): string {
     const { headersDistinct, socket } = this.request;
     const forwarded = headersDistinct['x-forwarded-for']?.at(-1)?.split(',').at(-1)?.trim() ?? '';
     return this.#original.isFromTrustedProxy && isIP(forwarded) !== 0 ? forwarded : (socket.remoteAddress ?? '');
   }
 
-  /** False for a request that another origin has caused, even an allowed one, and for a script's or an image's request. */
+  /** Whether the request is a page navigation that no other origin has caused, not even an allowed one. */
   get isOwnNavigation(): boolean {
     const { 'sec-fetch-site': site = 'none', 'sec-fetch-dest': destination = 'document' } = this.request.headers;
     return ['none', 'same-origin'].includes(site) && destination === 'document' && !isForeign(this.request, this.#original, []);
@@ -102,7 +102,7 @@ export class Visit {
     this.show(303, '', { Location: location });
   }
 
-  /** In the form of Jupyter's own errors, which its clients show. */
+  /** Sends an error in Jupyter's own format, which its clients show. */
   refuse(status: number, message: string): void {
     this.show(status, JSON.stringify({ message }), { 'Content-Type': 'application/json' });
   }

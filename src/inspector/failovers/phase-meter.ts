@@ -11,7 +11,9 @@ export class PhaseMeter {
     this.#current = { phase, sinceMs: atMs };
   }
 
-  /** The result adds up to the rounded duration. Any part that was not observed counts as election, which comes first. */
+  /**
+   * Splits a period into phases that add up to its rounded duration. Any part that was not observed counts as election, which comes first.
+   */
   between(startMs: number, endMs: number): Phases {
     this.note('route', endMs);
     let restMs = Math.round(endMs - startMs);

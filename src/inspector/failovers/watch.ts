@@ -67,7 +67,7 @@ export function watchFailovers(actor: ClusterActor, { now, refusingSinceMs, last
   actor.subscribe({ next, error: () => undefined });
 }
 
-/** Steps overlap, so time counts for the earliest one that is incomplete. */
+/** Returns the failover's current phase. Steps overlap, so time counts for the earliest one that is incomplete. */
 function phaseOf({ context: { leader, healthy } }: ClusterSnapshot, gateway: AnyMachineSnapshot): FailoverPhase {
   if (gateway.hasTag('startingJupyter')) return 'jupyter';
   const { route } = gateway.context as { readonly route: JupyterRoute };
@@ -78,7 +78,7 @@ function phaseOf({ context: { leader, healthy } }: ClusterSnapshot, gateway: Any
   return gateway.hasTag('routeOpen') && route.container === leader.taskId ? 'jupyter' : 'fencing';
 }
 
-/** After a teardown, the route still names its last container, but the hostnames are gone. */
+/** Returns where Jupyter last ran, or `null`. After a teardown, the route still names its last container, but the hostnames are gone. */
 function lastHostOf({ route, names, intents }: StoredCluster): JupyterHost | null {
   const taskId = hostOf(route)?.container;
   if (taskId === undefined || names.length === 0) return null;

@@ -31,7 +31,7 @@ const faultWindowMs = 10_000;
 /** The poll after an election has timed out within this time. */
 const silenceWindowMs = 1_500;
 
-/** Lines of the first two releases have no code. */
+/** Returns a log line's event code, or `fault`. Lines of the first two releases have no code. */
 const kindOf = ({ isFault, code, sentence }: DecisionEvent): string =>
   isFault === true ? 'fault' : (code ?? fromLegacySentence(sentence).code);
 const fieldOf = ({ fields }: DecisionEvent, name: string): unknown => (isRecord(fields) ? fields[name] : undefined);
@@ -73,7 +73,7 @@ function ofLaunch(story: Story, launch = story.line): Found {
   return latest(story, ['cluster.scaling'], ({ seq }) => seq < launch.seq);
 }
 
-/** A container joins for the reason for which it was launched. */
+/** Finds the cause of a container's joining, which is that of its launch. */
 function ofJoining(story: Story): Found {
   const launch = latestAbout(story, ['container.launching']);
   return launch === undefined ? undefined : ofLaunch(story, launch);
@@ -112,8 +112,9 @@ function leaderBefore({ store, line }: Story): string | undefined {
 }
 
 /**
- * No line reports a frozen or partitioned leader before the election. The poll that finds the new leader does not wait for the old one,
- * so only the following polls tell a silent leader from one that has handed over.
+ * Returns the old leader as an election's cause if it stopped responding. No line reports a frozen or partitioned leader before the
+ * election. The poll that finds the new leader does not wait for the old one, so only the following polls tell a silent leader from one
+ * that has handed over.
  */
 function ofSilence({ store, line }: Story, taskId: string): Found {
   if (store.eventOf(line.seq) === undefined || store.atMs < line.atMs + silenceWindowMs) return undefined;
@@ -185,7 +186,7 @@ function ofReport({ store, line }: Story): Found {
   return undefined;
 }
 
-/** Returns `undefined` if no cause is known, or the line states it itself. */
+/** Finds the cause of a log line. Returns `undefined` if no cause is known, or the line states it itself. */
 export function causeInCluster(store: Store, line: DecisionEvent): Cause | undefined {
   const lines = storyOf(store);
   const end = lines.findLastIndex((other) => other.line.seq < line.seq) + 1;

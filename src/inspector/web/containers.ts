@@ -19,7 +19,7 @@ export function standingOf({ phase, state, words, etcd, hostsJupyter }: Containe
 
 const phaseTones: Readonly<Record<string, Tone>> = { wanted: 'idle', member: 'good', outOfReach: 'bad', condemned: 'bad', lost: 'bad' };
 
-/** Recordings of format 1 have no labels on their states. */
+/** Returns a phase's label and tone. Recordings of format 1 have no labels on their states. */
 function wordsOfPhase(phase: string, hostsJupyter: boolean): StateWords {
   const name = phase === 'member' && hostsJupyter ? 'hosting Jupyter' : phase === 'outOfReach' ? 'unreachable' : phase;
   return { name, tone: phaseTones[phase] ?? 'busy' };

@@ -164,7 +164,7 @@ class IncidentReader {
   }
 }
 
-/** The log has the exact time of these steps, whereas the facts are batched. */
+/** Adds an election or a route's opening to the incident. The log has their exact time, whereas the facts are batched. */
 function noteStep({ steps, before }: OpenIncident, { code, fields, atMs, seq }: DecisionEvent): void {
   const isElection = code === 'leader.elected' && (fields as { readonly term?: string } | undefined)?.term !== before.leader?.raftTerm;
   const what = isElection ? 'elected' : code === 'route.opened' ? 'exposed' : null;
@@ -203,7 +203,7 @@ function readerOf(store: Store): IncidentReader {
   return reader;
 }
 
-/** Oldest first. */
+/** Returns the faults, oldest first. */
 export function faultsOf(store: Store): readonly Fault[] {
   return readerOf(store).faults;
 }
@@ -220,7 +220,7 @@ export function gapsOf(store: Store): readonly Fault[] {
   return readerOf(store).gaps;
 }
 
-/** Oldest first. The last incident may be ongoing. */
+/** Returns the incidents, oldest first. The last incident may be ongoing. */
 export function incidentsOf(store: Store): readonly Incident[] {
   const reader = readerOf(store);
   const current = reader.current(store.atMs);

@@ -9,7 +9,7 @@ import { faultsOf, gapsOf, incidentsOf } from './incidents.ts';
 import { sayNamed } from './names.ts';
 import { toneOfNode } from './node-tone.ts';
 
-/** A lab has a lane for each node, and other programs one for each root machine. */
+/** Returns the timeline's lanes. A lab has a lane for each node, and other programs one for each root machine. */
 export function lanesOf(store: Store): readonly Lane[] {
   const lab = labIn(store.facts.last);
   if (lab !== null) return lab.nodes.map((row, index) => ({ name: row['node'] ?? '', spans: nodeSpans(store, index) }));

@@ -20,7 +20,10 @@ function noteOnElection({ kind, isLowerBound, phases }: Failover): string | null
   return kind === 'restart' ? 'not needed' : 'over before the downtime began';
 }
 
-/** @param atMs the selected time */
+/**
+ * Shows a failover's phases as a waterfall chart.
+ * @param atMs the selected time
+ */
 export function Waterfall({ failover, atMs }: { readonly failover: Failover; readonly atMs: number }) {
   const { phases, detectionMs = null, downtimeMs, isLowerBound, kind, from, to } = failover;
   if (phases === undefined) return null;

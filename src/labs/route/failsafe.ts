@@ -10,7 +10,7 @@ import type { Rules } from './rules.ts';
 
 const containersOf = (world: World): ContainersContext => world.nodes[containersId]?.context as ContainersContext;
 
-/** In failsafe mode, bytes reach only the routed container, and only if no other Jupyter has started since its own did. */
+/** Checks that bytes in failsafe mode reach only the routed container, and only if no other Jupyter has started since its own did. */
 const latestJupyter = (rules: Rules): Property<null> => ({
   name: 'Latest Jupyter',
   broken(_before, after) {

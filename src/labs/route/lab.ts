@@ -186,7 +186,10 @@ function movesOfDaemon(daemon: AnyMachineSnapshot, rules: Rules): readonly Outsi
   ];
 }
 
-/** A daemon's lease can expire in etcd only after that daemon has considered it expired, or has crashed. */
+/**
+ * Returns the store's possible external events. A daemon's lease can expire in etcd only after that daemon has considered it expired, or
+ * has crashed.
+ */
 function storeMoves(world: World): readonly Outside[] {
   const { inCharge } = storeOf(world);
   const holder = inCharge === null ? undefined : world.nodes[inCharge];

@@ -19,7 +19,7 @@ export const shippedRules = {
   mayWrite: (daemon: string, inCharge: string | null): boolean => daemon === inCharge,
   /** Whether reading the route also rewrites it, which blocks timed-out writes (`readRoute` in src/adapters/store/route-store.ts). */
   isSettledByReading: true as boolean,
-  /** A daemon whose lease may have expired must not act on containers (src/actors/fence.ts). */
+  /** Whether a daemon may act on containers. It must not if its lease may have expired (src/actors/fence.ts). */
   mayAct: (isSure: boolean): boolean => isSure,
 };
 export type Rules = typeof shippedRules;

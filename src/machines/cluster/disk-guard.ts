@@ -40,7 +40,7 @@ function obstacleToMove(snapshot: ClusterSnapshot): string | null {
   return switchoverObstacle(snapshot.context, null) ?? (isAccepted ? null : 'a planned change is in progress');
 }
 
-/** `null` while the leadership is changing anyway. */
+/** Returns the leader and its possible successors; `null` while the leadership is changing anyway. */
 function leadershipOf(snapshot: ClusterSnapshot): Leadership | null {
   const { context } = snapshot;
   if (context.leader === null || snapshot.hasTag('transferringLeadership')) return null;

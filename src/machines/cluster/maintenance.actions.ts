@@ -53,7 +53,10 @@ function outdatedContainers(context: ClusterContext): readonly string[] {
   return context.rollout === undefined ? [] : replacementOrder(context.rollout, rolloutView(context));
 }
 
-/** A rollout may be the fix for a Jupyter that does not start, so only an updated leader has to serve. */
+/**
+ * Returns the next step in retiring an outdated container. A rollout may be the fix for a Jupyter that does not start, so only an updated
+ * leader has to serve.
+ */
 function rolloutStep(context: ClusterContext): LeavingStep {
   const { retiring: taskId, leader } = context;
   if (taskId === null || leader === null) return { kind: 'none' };

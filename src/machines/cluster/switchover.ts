@@ -5,7 +5,7 @@ import { isActive } from '../../domain/changes/rollout.ts';
 import type { ClusterContext } from './context.ts';
 import { unfitToLead } from './maintenance.actions.ts';
 
-/** Completes a sentence about the container; `null` if it may lead. */
+/** Returns why the container cannot become leader, as the end of a sentence; `null` if it can. */
 function objectionTo(context: ClusterContext, taskId: string): string | null {
   if (taskId === context.leader?.taskId) return 'is the leader already';
   const isVoter = context.listed.some(({ name, isLearner }) => name === taskId && !isLearner);

@@ -37,7 +37,10 @@ export const recordFile = ({ state }: DataHome): string => join(state, 'data-fol
 export const recordedFolders = (home: DataHome): readonly DataFolder[] => tryReadJson(recordFile(home)) ?? [];
 const folderStates = ({ run }: DataHome): readonly FolderState[] => tryReadJson(join(run, 'data/.folders.json')) ?? [];
 
-/** @param storageDirs the folders that the host's containers bind */
+/**
+ * Returns the program that keeps the data folders mounted.
+ * @param storageDirs the folders that the host's containers bind
+ */
 export function dataProgram(sourceDir: string, home: DataHome, storageDirs: readonly string[]): Program {
   const script = join(sourceDir, 'src/provision/data-folders/keep_mounted.py');
   return { command: ['/usr/bin/env', 'python3', '-BES', '-Xutf8', script, recordFile(home), join(home.run, 'data'), ...storageDirs] };

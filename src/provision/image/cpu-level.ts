@@ -5,7 +5,10 @@ import { tryRead } from '../../util/files.ts';
 /** The features of x86-64-v2, under their names in /proc/cpuinfo. */
 const requiredFlags = ['cx16', 'lahf_lm', 'popcnt', 'pni', 'ssse3', 'sse4_1', 'sse4_2'];
 
-/** @throws {MachineError} if the CPU is known to lack a feature */
+/**
+ * Checks that the CPU supports x86-64-v2, which NumPy needs.
+ * @throws {MachineError} if the CPU is known to lack a feature
+ */
 export function requireCpuForNumpy(cpuinfo: string = tryRead('/proc/cpuinfo') ?? ''): void {
   const flags = /^flags\s*:(.*)/m.exec(cpuinfo)?.[1]?.split(' ') ?? requiredFlags;
   const missing = requiredFlags.filter((flag) => !flags.includes(flag));

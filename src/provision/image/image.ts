@@ -30,6 +30,7 @@ export interface NotebookPackages {
 }
 
 /**
+ * Returns the packages that the settings select for the node image.
  * @param requirements the text of the `requirements` file
  * @param previous its text as the cluster has had it so far
  */
@@ -167,7 +168,7 @@ export const imageConfig = {
   StopSignal: 'SIGTERM',
 };
 
-/** Ignores bytecode, which tests leave beside the sources. */
+/** Lists the files at or below a path, sorted. Ignores bytecode, which tests leave beside the sources. */
 function filesUnder(path: string): string[] {
   if (!statSync(path).isDirectory()) return [path];
   return readdirSync(path, { recursive: true, withFileTypes: true })

@@ -23,13 +23,13 @@ export const nodeOf = (copy: string): string => join(copy, 'node_modules/.bin/no
 export const etcdOf = (copy: string): string => join(copy, '.cache/bin/etcd');
 export const launcherOf = (copy: string): string => join(copy, 'regent');
 
-/** `VERSION-HASH`. It is the same for an installation and its copy. */
+/** Returns an installation's id, `VERSION-HASH`. It is the same for an installation and its copy. */
 export function idOf(root: string): string {
   const { version } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as { readonly version: string };
   return `${version}-${hashOf(root, sourceFiles(root))}`;
 }
 
-/** Uses no hard links, because they would share later edits with the installation. */
+/** Copies Regent, Node and etcd to `target`. Uses no hard links, because they would share later edits with the installation. */
 export function copyInstallation({ root, node, etcdFolder }: Installation, target: string): void {
   for (const file of [...ownFiles(root), ...moduleFiles(root)]) copyFile(join(root, file), join(target, file));
   copyNode(node, dirname(nodeOf(target)));
@@ -38,7 +38,7 @@ export function copyInstallation({ root, node, etcdFolder }: Installation, targe
   chmodSync(launcherOf(target), 0o755);
 }
 
-/** Node loads its shared libraries from the folder `lib` beside the executable. */
+/** Lists Node's shared libraries, which it loads from the folder `lib` beside the executable. */
 const librariesOf = (root: string, node: string): readonly string[] => filesUnder(root, join(dirname(node), 'lib'), notSource);
 
 /** Copies a Node executable and its libraries into a folder. */
@@ -56,7 +56,7 @@ function hashOf(root: string, files: readonly string[]): string {
   return hash.digest('hex').slice(0, 12);
 }
 
-/** The inspector's page is built on demand, so it may appear after the copy was created. */
+/** Adds the inspector's page to a copy that lacks it. The page is built on demand, possibly after the copy was created. */
 export function addPage({ root }: Installation, copy: string): void {
   const source = join(root, page);
   const target = join(copy, page);

@@ -3,6 +3,7 @@ import { RegentError, UsageError } from '../../domain/errors.ts';
 import { describeBackup } from './format.ts';
 
 /**
+ * Selects one of the backups.
  * @param wanted the start of an id, or `latest`; default: the latest backup, provided that only one cluster matches
  * @throws {RegentError} `REGENT_NO_BACKUP`, or a usage error if the choice is ambiguous
  */

@@ -12,7 +12,7 @@ import { givenRepository } from './repository-options.ts';
 /** Longer than the daemon waits for the repository. */
 const listTimeoutMs = 90_000;
 
-/** A repository that the command line names is read directly, because its cluster may be gone. */
+/** Lists the backups. A repository that the command line names is read directly, because its cluster may be gone. */
 export async function readBackups(options: Options, findTarget: () => Promise<Target>): Promise<readonly Backup[]> {
   const given = givenRepository(options, process.env);
   if (given !== undefined) return new BackupRepository(given).list();

@@ -60,7 +60,7 @@ async function refusePlace(place: Place, owner: number): Promise<void> {
   refuseNamedFiles(path, settings, config);
 }
 
-/** Tries the folder as its account. This process cannot become root again. */
+/** Switches to the folder's account, and checks that it has access. This process cannot become root again. */
 function requireAccess({ path, uid, gid, account }: DataFolder, status: Stats): void {
   // The account need not reach the folder through its parents, and on NFS it may enter where root cannot.
   const folder = attempt(() => process.chdir(path)) === null ? path : '.';

@@ -47,7 +47,10 @@ export async function runGateway(settings: Settings, output: Output): Promise<ne
   throw new MachineError('the gateway needs a platform with execve');
 }
 
-/** Never creates the file: a key that the daemon does not have would make the gateway reject every route. */
+/**
+ * Waits for the key file, and returns the public key that verifies routes. Never creates the file: a key that the daemon does not have
+ * would make the gateway reject every route.
+ */
 async function readSigner(keyFile: string, output: Output): Promise<string> {
   if (!existsSync(keyFile)) output.err(`regent: waiting for the daemon to create ${keyFile}\n`);
   if (!(await waitUntil(() => existsSync(keyFile), keyFileTimeoutMs, 250)))

@@ -18,7 +18,10 @@ import { requireRoot } from '../../util/require-root.ts';
 import { exitOnInterrupt } from '../../util/interrupted.ts';
 import type { Options } from '../../config/options.ts';
 
-/** @throws {RegentError} `REGENT_CLUSTER_EXISTS` instead of overwriting anything */
+/**
+ * Restores a backup for a cluster of `regent run`.
+ * @throws {RegentError} `REGENT_CLUSTER_EXISTS` instead of overwriting anything
+ */
 export async function restoreForRun(request: RestoreRequest, output: Output): Promise<void> {
   const { options } = request;
   const share = absolutePath(String(options.share));

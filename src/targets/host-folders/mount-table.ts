@@ -15,11 +15,11 @@ export interface Mount {
   readonly isOfItself: boolean;
 }
 
-/** /proc/self/mountinfo and /etc/fstab escape a space as `\040` (proc(5)). */
+/** Decodes a field of /proc/self/mountinfo or /etc/fstab, which escape a space as `\040` (proc(5)). */
 export const unescapeField = (field: string): string =>
   field.replace(/\\([0-7]{3})/g, (_, octal: string) => String.fromCharCode(parseInt(octal, 8)));
 
-/** @param text the content of /proc/self/mountinfo */
+/** Parses the content of /proc/self/mountinfo. */
 function parseMounts(text: string): readonly Mount[] {
   const lines = text
     .split('\n')

@@ -15,7 +15,10 @@ const withAncestors = (path: string): readonly string[] => (path === '/' ? [] : 
 const credentialFiles = (variables: RepositoryAccess['variables']): NamedFiles =>
   Object.fromEntries(fileVariables.map((name) => [name, variables[name]]));
 
-/** @param config the option --config, whose file could name any of the others */
+/**
+ * Rejects a folder that contains a file which the settings name, or that is inside the backup repository.
+ * @param config the option --config, whose file could name any of the others
+ */
 export function refuseNamedFiles(folder: string, settings: Settings, config?: unknown): void {
   const paths = settingSpecs.filter(({ flag, isPath }) => flag === 'image' || (isPath !== undefined && flag !== 'notebook-dir'));
   const { backupCredentialsFile, backupRepository } = settings;
@@ -27,7 +30,7 @@ export function refuseNamedFiles(folder: string, settings: Settings, config?: un
   refuseInRepository(folder, backupRepository);
 }
 
-/** The same for a repository that a command line names. */
+/** Rejects a folder that overlaps the repository on a command line, or contains its secret files. */
 export function refuseRepository(folder: string, { location, variables }: RepositoryAccess, files: NamedFiles): void {
   refuseInside(folder, { repository: location, ...files, ...credentialFiles(variables) });
   refuseInRepository(folder, location);
@@ -43,7 +46,7 @@ function refuseInside(folder: string, files: NamedFiles): void {
       });
 }
 
-/** restic would take a folder named `data` for its own, and fill it. */
+/** Rejects a folder inside the backup repository. restic would take a folder named `data` for its own, and fill it. */
 function refuseInRepository(folder: string, location: string | undefined): void {
   if (location?.startsWith('/') === true && contains(placeOf(location), placeOf(folder)))
     throw new UsageError(`notebook-dir: "${folder}" is inside the backup repository "${location}"`, {

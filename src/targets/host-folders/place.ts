@@ -16,7 +16,7 @@ export function placeOf(path: string): Place {
   return { path: real, mount: attempt(() => mountOf(real)) ?? undefined };
 }
 
-/** Opening the folder also triggers an automount. */
+/** Returns the mount that holds a folder. Opening the folder also triggers an automount. */
 function mountOf(path: string): Mount | undefined {
   const descriptor = openSync(path, constants.O_RDONLY | constants.O_NONBLOCK | constants.O_DIRECTORY);
   try {
@@ -31,7 +31,7 @@ export const isAtOrBelow = (path: string, folder: string): boolean => `${path}/`
 
 const pathOnDisk = (path: string, mount: Mount): string => join(mount.root, relative(mount.path, path));
 
-/** Also true if they are the same. */
+/** Whether `inner` is at or below `outer`, by its path or by its location on the disk. */
 export function contains(outer: Place, inner: Place): boolean {
   if (isAtOrBelow(inner.path, outer.path)) return true;
   if (outer.mount === undefined || inner.mount?.device !== outer.mount.device) return false;

@@ -22,7 +22,10 @@ export function refuse(path: string, problem: string, next: string): never {
   throw new UsageError(`notebook-dir: "${path}" ${problem}`, { next });
 }
 
-/** Without its disk, a mount point is an ordinary folder, and what is saved there is hidden once the disk returns. */
+/**
+ * Rejects a folder whose disk is not mounted. Without its disk, a mount point is an ordinary folder, and what is saved there is hidden once
+ * the disk returns.
+ */
 export function refuseMissingMount(path: string, fstab: string, former?: { readonly mountPoint: string }): void {
   const configured = fstab.split('\n').flatMap((line) => /^\s*[^#\s]\S*\s+(\/\S+)/.exec(line)?.[1] ?? []);
   // Only the text is compared, because access to an unrelated network mount could hang.
@@ -36,7 +39,7 @@ export function refuseMissingMount(path: string, fstab: string, former?: { reado
     );
 }
 
-/** A directory service may list no accounts, so the owner is also looked up by id. */
+/** Reads the host's accounts. A directory service may list no accounts, so the owner is also looked up by id. */
 export async function readAccounts(owner: number): Promise<readonly Account[]> {
   const { stdout } = await tryCommand('getent', ['passwd', String(owner)], { timeoutMs: 5_000 });
   return `${stdout}\n${tryRead('/etc/passwd') ?? ''}`

@@ -10,7 +10,7 @@ import { attempt } from '../../util/attempt.ts';
 
 export const clusterCgroup = (name: string): string => `regent-${name}`;
 
-/** Holds the cluster's etcd processes in version 1's cpu hierarchy (etcd-priority.ts). No cluster has a dot in its name. */
+/** The cgroup of the cluster's etcd processes in version 1's cpu hierarchy (etcd-priority.ts). No cluster has a dot in its name. */
 export const etcdCgroup = (name: string): string => `${clusterCgroup(name)}.etcd`;
 
 /** The cluster's top-level cgroups. */
@@ -177,7 +177,10 @@ function isMember(pid: string, groups: readonly string[]): boolean {
   return stat !== null && !/\) Z /.test(stat);
 }
 
-/** @param text the content of /proc/PID/cgroup: one `id:controllers:path` line per hierarchy */
+/**
+ * Whether a process is in or below one of these cgroups.
+ * @param text the content of /proc/PID/cgroup: one `id:controllers:path` line per hierarchy
+ */
 function isCgroupMember(text: string, groups: readonly string[]): boolean {
   return text.split('\n').some((line) =>
     line

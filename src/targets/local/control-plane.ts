@@ -20,7 +20,10 @@ import { addService, startService } from './services.ts';
 import type { LocalSettings } from './settings.ts';
 import { masterSessionMs, zooKeeperServices } from './zookeeper.ts';
 
-/** The embedded agent runs its executors in its own processes. Apache Mesos runs them in the containers' network. */
+/**
+ * Whether the cluster uses the embedded Mesos. The embedded agent runs its executors in its own processes. Apache Mesos runs them in the
+ * containers' network.
+ */
 const isMesosEmbedded = ({ mesos }: LocalCluster): boolean => mesos === 'embedded';
 
 /** The endpoints outside the pool that containers may reach. An external Mesos needs its executors to reach their agent. */
@@ -178,7 +181,7 @@ async function respondsOk(url: string): Promise<boolean> {
   return response?.ok === true;
 }
 
-/** etcdctl is installed in the same folder as etcd. */
+/** The path of etcdctl, which is installed in the same folder as etcd. */
 const etcdctlOf = ({ etcdProgram }: LocalSettings): string => join(dirname(etcdProgram), 'etcdctl');
 
 /** Repairs the infra etcd after a power loss. @returns a warning about lost data, or `null` if none was lost */

@@ -34,7 +34,10 @@ export async function showDataFolders(cluster: LocalCluster, folders: readonly D
     throw new MachineError('data: the service that mounts the folders does not work', { next: `Check ${hint('logs data', name)}.` });
 }
 
-/** @throws {UsageError} if a backup's repository, or one of its secret files, is in a data folder */
+/**
+ * Checks that these files are outside the data folders.
+ * @throws {UsageError} if a backup's repository, or one of its secret files, is in a data folder
+ */
 export function refuseInDataFolders(name: string, files: Readonly<Record<string, unknown>>): void {
   for (const folder of recordedFolders(clusterPaths(name)))
     for (const [flag, path] of Object.entries(files))

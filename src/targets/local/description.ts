@@ -90,7 +90,10 @@ export interface ClusterPaths {
   readonly log: string;
 }
 
-/** @throws {RegentError} `REGENT_NAME` for an invalid name. With `''` or `..`, `down` would delete the folders of all clusters */
+/**
+ * Returns a cluster's run, state and log folders.
+ * @throws {RegentError} `REGENT_NAME` for an invalid name. With `''` or `..`, `down` would delete the folders of all clusters
+ */
 export function clusterPaths(name: string): ClusterPaths {
   if (!isClusterName(name)) throw new RegentError('REGENT_NAME', `"${name}" is not a valid cluster name`);
   return { run: `/run/regent/${name}`, state: join(stateRoot, name), log: `/var/log/regent/${name}` };
@@ -117,7 +120,10 @@ export function formatOf(cluster: LocalCluster): number {
   return cluster.format ?? (Array.isArray(cluster.infraEtcd) ? 1 : 2);
 }
 
-/** @throws {RegentError} `REGENT_UNKNOWN_FORMAT` if a newer release wrote the state of that cluster */
+/**
+ * Checks the format of a cluster's state folder.
+ * @throws {RegentError} `REGENT_UNKNOWN_FORMAT` if a newer release wrote the state of that cluster
+ */
 export function requireKnownState(name: string): void {
   for (const cluster of [readDescription(name), readFormerDescription(name)])
     if (cluster !== null) requireKnownFormat('stateFolder', formatOf(cluster), `the state folder ${clusterPaths(name).state}`);

@@ -23,7 +23,7 @@ const daemonWaitMs = 10_000;
 const reclaimCommand = ['timeout', '15', '/usr/lib/regent/bin/regent-packages', 'reclaim'];
 const reclaimTimeoutMs = 20_000;
 
-/** Runs until the process exits. */
+/** Checks the free disk space periodically, until the process exits. */
 export function startDiskGuard(cluster: LocalCluster, report: ReportEvent): void {
   const check = createDiskCheck(cluster, defaultMinFreeMib * 1024 ** 2, report);
   const repeat = async (): Promise<void> => {

@@ -122,7 +122,10 @@ async function sweep(name: string): Promise<void> {
   }, 30_000);
 }
 
-/** Runs outside the host-wide lock: deleting tens of thousands of files can take a minute, which would block other clusters. */
+/**
+ * Deletes the cluster's unpacked images. Runs outside the host-wide lock: deleting tens of thousands of files can take a minute, which
+ * would block other clusters.
+ */
 async function removeImages(state: string): Promise<void> {
   const agents = join(state, 'agents');
   const unpacked = existsSync(agents) ? readdirSync(agents).map((agent) => join(agents, agent, 'mesos-images')) : [];

@@ -97,7 +97,7 @@ export function hostChecks({ name, nodes, mem, masters }: Settings): Checks {
   };
 }
 
-/** Quick, because every `up` runs it. */
+/** Checks for root, disk space, forwarding and the required programs. It must be quick, because every `up` runs it. */
 export async function checkMachine(stateDir: string): Promise<void> {
   if (!isRoot) throw new MachineError('permission denied: a local cluster needs root', { next: 'Run the command with sudo.' });
   checkDisk(stateDir, 1024);
@@ -162,7 +162,7 @@ async function checkNetworking(): Promise<Result> {
   return ok('namespaces, veth pairs, bridges and nftables work');
 }
 
-/** With `dryRun`, a module that could be loaded is enough. */
+/** Checks that the kernel has a file system, and loads its module if necessary. With `dryRun`, a module that could be loaded is enough. */
 async function checkFileSystem(type: 'overlay' | 'fuse', { dryRun }: { readonly dryRun: boolean }): Promise<Result> {
   if (!hasFileSystem(type)) {
     const { exitCode } = await tryCommand('modprobe', [...(dryRun ? ['--dry-run'] : []), type]);
@@ -209,7 +209,7 @@ function hasFileSystem(type: string): boolean {
     .some((line) => line.trim().split(/\s+/).at(-1) === type);
 }
 
-/** Podman provides `docker` as a link or as a short script. */
+/** Whether `docker` is Podman, which provides it as a link or as a short script. */
 function isPodman(): boolean {
   const docker = findProgram('docker');
   if (docker === undefined) return false;

@@ -74,7 +74,7 @@ export class Journal {
 /** A cluster's journal. It is in the state folder, which survives a reboot. */
 export const journalOf = (name: string): Journal => new Journal(join(clusterPaths(name).state, 'journal.jsonl'));
 
-/** `null` if the writer was killed in mid-line, in which case the resource was never created. */
+/** Parses a journal line; `null` if the writer was killed in mid-line, in which case the resource was never created. */
 const parseEntry = (line: string): Entry | null => attempt(() => JSON.parse(line) as Entry);
 
 async function undo(entry: Entry, purge: boolean): Promise<void> {

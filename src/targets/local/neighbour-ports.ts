@@ -22,7 +22,10 @@ export function neighbourListeners(name: string): readonly Listeners[] {
     }));
 }
 
-/** @throws {UsageError} if an entry names a port of another cluster */
+/**
+ * Checks the host ports in `egress` against the other local clusters.
+ * @throws {UsageError} if an entry names a port of another cluster
+ */
 export function refuseNeighbourPorts(name: string, egress: readonly string[]): void {
   for (const listeners of neighbourListeners(name)) requireOpenableHostPorts({ ...listeners, egress, egressMode: undefined });
 }

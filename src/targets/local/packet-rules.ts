@@ -45,7 +45,7 @@ export function packetRules({ name, bridge, hostAddress, subnet, pool, agents }:
 `;
 }
 
-/** For an agent's namespace: a connection that egress does not allow fails at once, where Calico would drop it silently. */
+/** Returns an agent's nft rules. They reject a connection that egress does not allow, which Calico would drop silently. */
 export function agentRules({ name, subnet, pool }: Guarded): string {
   const table = `table ip ${tableOf(name)}`;
   const outward = `ip saddr ${pool} ip daddr != { ${subnet}, ${pool} } ct state new`;

@@ -72,7 +72,7 @@ export function readDaemonConfig({ run }: Pick<Folders, 'run'>): SettingValues |
   return document && Object.fromEntries(Object.entries(document).map(([flag, value]) => [flag, String(value)]));
 }
 
-/** The daemon's configuration mixes the user's settings with defaults and with values that `up` computes at every start. */
+/** Extracts the user's settings from the daemon's configuration, which also has defaults and values that `up` computes at every start. */
 function deriveSettings(folders: Folders, cluster: Layout): SavedSettings {
   const config: SettingValues = { ...readDaemonConfig(folders), agents: String(cluster.agents.length) };
   const computed = [

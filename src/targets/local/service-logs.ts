@@ -43,7 +43,10 @@ export async function retryUnanswered<T>(cluster: Logged, step: () => Promise<T>
   return outcome.value;
 }
 
-/** @throws {MachineError} with the service's last log lines, at the deadline or as soon as the service cannot be executed */
+/**
+ * Waits until a service is ready.
+ * @throws {MachineError} with the service's last log lines, at the deadline or as soon as the service cannot be executed
+ */
 export async function awaitReady(
   cluster: Logged,
   service: string,
@@ -73,7 +76,7 @@ export function logTail(cluster: Logged, service: string, count = 5): string {
   return lines.length === 0 ? '' : `; last log lines:\n    ${lines.join('\n    ')}`;
 }
 
-/** runsv names the service, and svlogd its log folder. */
+/** Returns the supervisor's log lines about a service. runsv names the service, and svlogd its log folder. */
 const supervisorLines = (cluster: Logged, service: string): readonly string[] =>
   readLog(supervisorLogFolder(servicesFolder(cluster))).filter((line) => line.split(/[\s:/]/).includes(service));
 

@@ -42,7 +42,7 @@ export type Service = { readonly name: string } & (
 /** Services get a fixed environment, so that they do not inherit the caller's proxy, `DOCKER_HOST` or `ETCD_…` variables. */
 const environment = { PATH: '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin', HOME: '/root', LANG: 'C.UTF-8' };
 
-/** Holds what runit itself reports, such as a script that it cannot execute. runsvdir ignores hidden folders. */
+/** The folder for runit's own messages, such as about a script that it cannot execute. runsvdir ignores hidden folders. */
 export const supervisorLogFolder = (folder: string): string => join(folder, '.log');
 
 /** Runs after each exit of a service, with its status and signal. Its standard error is the supervisor's. */

@@ -39,7 +39,9 @@ export function shareClients(cluster: LocalCluster): readonly ShareClient[] {
   return clients.slice(0, 1).map((first) => ({ ...first, service: 'share-host', home: null, agents, options }));
 }
 
-/** With the cache, `share-AGENT` stands for the client that serves that agent. Any other name stands for itself. */
+/**
+ * Resolves a service name. With the cache, `share-AGENT` stands for the client that serves that agent. Any other name stands for itself.
+ */
 export const resolveShareService = (cluster: LocalCluster, name: string): string =>
   shareClients(cluster).find(({ agents }) => agents.some((agent) => name === `share-${agent.name}`))?.service ?? name;
 

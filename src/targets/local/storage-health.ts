@@ -38,7 +38,9 @@ export function redundancyWarnings(agents: number): readonly string[] {
   return [`shared storage: ${risk}. Use a cluster with --agents ${maxReplica} or more for important files`];
 }
 
-/** `up` does not restart a running client, because that invalidates every open file. */
+/**
+ * Whether a share client lacks a current mount option. `up` does not restart a running client, because that invalidates every open file.
+ */
 function hasOutdatedMount(cluster: LocalCluster): boolean {
   return shareClients(cluster).some(({ service, options }) => {
     const args = argumentsOf(servicePid(servicesFolder(cluster), service));

@@ -44,7 +44,7 @@ function diskMib(folder: string): number {
   return (blocks * bsize) / 1024 ** 2;
 }
 
-/** Storage services run from a copy, because they outlive the version that started them. */
+/** Copies a script to the run folder. Storage services run from a copy, because they outlive the version that started them. */
 function copyScript({ runDir }: LocalCluster, name: string): { readonly path: string; readonly hasChanged: boolean } {
   const path = join(runDir, name);
   const text = readFileSync(join(import.meta.dirname, '../../provision', name), 'utf8');
@@ -106,7 +106,10 @@ export function addStorageServices(cluster: LocalCluster, services: string): voi
   }
 }
 
-/** @throws {UsageError} if the number of agents implies a different number of bricks than the existing volume has */
+/**
+ * Checks that the number of agents suits the existing volume.
+ * @throws {UsageError} if the number of agents implies a different number of bricks than the existing volume has
+ */
 export function refuseOtherBricks(cluster: LocalCluster): void {
   const bricks = readMarker(cluster)?.bricks.length ?? bricksOf(cluster).length;
   if (bricks === bricksOf(cluster).length) return;

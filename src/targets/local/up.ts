@@ -99,7 +99,10 @@ async function createCluster(settings: LocalSettings, phase: Phase, warn: (sente
   return cluster;
 }
 
-/** Runs before any service starts, so that a running cluster always has its copy. */
+/**
+ * Installs the cluster's copy of Regent and its image archive. Runs before any service starts, so that a running cluster always has its
+ * copy.
+ */
 async function installVersion({ name, imageTag, imagePath }: LocalSettings, isColdStart: boolean): Promise<void> {
   await addCommandVersion(name);
   if (isColdStart) await dropOutdatedArchive(name, imageTag, imagePath);

@@ -37,7 +37,7 @@ export function changeOf({ cpus, mem, kernels, logLevel, egress }: Settings, isS
 const givenChange = (sources: readonly SettingSource[]): Change =>
   changeOf(readSettings(sources), (flag) => sources.some(({ values }) => values[flag] !== undefined));
 
-/** For a cluster of `regent run`, whose images and configuration file the operator manages. */
+/** Builds the request of `apply` for a cluster of `regent run`, whose images and configuration file the operator manages. */
 export function externalRequest(options: Options): ChangeRequest {
   const localOnly = givenFlag(options, ['requirements', 'debian-packages', 'notebook', 'unset']);
   if (localOnly !== undefined)
@@ -82,7 +82,10 @@ export function serversRequest(options: Options, deployed: Readonly<Record<strin
   return { change, execute: (rollOut) => rollOut(change) };
 }
 
-/** The deployed values lack the SSH settings and the checksums, and their paths are those of the uploaded copies. */
+/**
+ * Whether a difference from this setting's deployed value calls for `deploy`. The deployed values lack the SSH settings and the checksums,
+ * and their paths are those of the uploaded copies.
+ */
 function needsDeploy(flag: string): boolean {
   const isPath = flag === 'image' || settingSpecs.some((spec) => spec.flag === flag && spec.isPath !== undefined);
   return !applicable.includes(flag) && !['hosts', 'ssh-user', 'endpoint'].includes(flag) && !isPath && !flag.endsWith('-package-checksum');

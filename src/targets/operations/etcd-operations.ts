@@ -14,7 +14,7 @@ const maxSnapshots = 3;
 
 export const isListCurrent = ({ isSnapshotting }: ClusterStatus): boolean => isSnapshotting !== true;
 
-/** Resolves to all snapshots, the new one first. */
+/** Takes an etcd snapshot, and resolves to all snapshots, the new one first. */
 export async function takeSnapshot(api: ApiClient, countdown: Countdown): Promise<readonly Snapshot[]> {
   let { snapshots } = await api.status();
   const previous = snapshots[0]?.file;
@@ -41,7 +41,7 @@ export async function saveKeys(api: ApiClient, { state, leader, containers }: Cl
   throw new Error('a client keeps writing to etcd');
 }
 
-/** Resolves to the events that report the result, once all members have joined again. */
+/** Forces a new etcd cluster. Resolves to the events that report the result, once all members have joined again. */
 export async function forceNewCluster(api: ApiClient, taskId: string | null, countdown: Countdown): Promise<readonly EventLogEntry[]> {
   const isDone = ({ state }: ClusterStatus): boolean => state.includes('membership.whole');
   const events = await perform(api, { type: 'etcd.recover', taskId }, ['quorum.recovery_failed'], countdown, isDone);
@@ -49,7 +49,7 @@ export async function forceNewCluster(api: ApiClient, taskId: string | null, cou
   return events.filter(({ code }) => code === 'quorum.recovered' || code === 'quorum.forced' || code === 'etcd.all_members_lost');
 }
 
-/** Resolves to the event that reports the result. */
+/** Restores an etcd snapshot, and resolves to the event that reports the result. */
 export async function restoreSnapshot(api: ApiClient, file: string, countdown: Countdown): Promise<readonly EventLogEntry[]> {
   const isResult = ({ code, fields }: EventLogEntry): boolean => code === 'snapshot.restored' && fields.file === file;
   const failures = ['snapshot.failed', 'snapshot.restore_failed'] as const;

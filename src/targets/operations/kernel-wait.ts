@@ -29,7 +29,7 @@ export function describeKernelWait({ kernelWait, containers }: ClusterStatus): s
   return `waiting up to ${Math.ceil(timeoutMs / 1_000)} s for busy kernels on ${name}: ${kernels.join(', ')}`;
 }
 
-/** Returns a function to call with each status. `--quiet` does not hide lost work. */
+/** Returns a status listener that prints the waits for busy kernels and their outcomes. `--quiet` does not hide lost work. */
 export function kernelReporter(output: Output): (status: ClusterStatus) => void {
   let shown: string | null = null;
   let printedMs: number | undefined;

@@ -17,8 +17,7 @@ const killScript = `pid=$(cat /run/regent/init.pid) &&
   setsid -f sh -c "sleep ${killDelayMs / 1_000}; kill -KILL $pid" </dev/null >/dev/null 2>&1`;
 
 /**
- * Stops after the first failed round.
- *
+ * Kills the leader `count` times, or until a round fails.
  * @throws {RegentError} `REGENT_CHAOS` if the cluster is unhealthy before a fault
  */
 export async function killLeaderRounds(cluster: Cluster, { count, approve, onRound }: ChaosRequest): Promise<readonly RoundSummary[]> {
@@ -58,7 +57,7 @@ async function killLeader(cluster: Cluster): Promise<RoundSummary> {
   return { did, hostnames, reason, serviceGapMs: failover?.downtimeMs ?? repairedMs, repairedMs, ok: failed.length === 0, failed };
 }
 
-/** In a degraded cluster, the fault could cost etcd its quorum. */
+/** Returns the leader, or throws if the cluster is unhealthy or changing. In a degraded cluster, the fault could cost etcd its quorum. */
 function leaderOf(status: ClusterStatus): ClusterStatus['containers'][number] {
   const leader = status.containers.find(({ taskId }) => taskId === status.leader);
   const isChanging = isActive(status.rollout) || status.state.includes('maintenance.evacuating');

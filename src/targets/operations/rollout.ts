@@ -41,8 +41,7 @@ export function describePlan({ from, to, replace, warnings, isResumed }: ChangeP
 }
 
 /**
- * Resolves when every container has the change. Resumes a rollout of the same change.
- *
+ * Applies a change, and resolves when every container has it. Resumes a rollout of the same change.
  * @throws {RegentError} `REGENT_ROLLED_BACK` once a failed rollout has been rolled back
  */
 export async function rollOut(client: ApiClient, change: Change & KernelWaitRequest, output: Output): Promise<ChangePlan> {

@@ -9,7 +9,7 @@ export const stallMs = 4_000;
 /** A failed transfer leaves the cluster healthy, so no wait shows it. */
 const setbacks: readonly EventCode[] = ['leader.transfer_failed', 'container.abandoned'];
 
-/** Returns a function to call with each status. It prints each message once. */
+/** Returns a status listener that prints long waits and setbacks, each once. */
 export function stallReporter(output: Output): (status: ClusterStatus) => void {
   const printed = new Set<string>();
   let waits = new Map<string, number>();

@@ -3,7 +3,7 @@ import { isSubscribed, type ClusterStatus } from '../../domain/monitoring/status
 import { poll } from '../../util/wait.ts';
 
 export interface RunningDaemon {
-  /** `null` if the daemon does not respond. */
+  /** Reads the daemon's state; `null` if it does not respond. */
   status(): Promise<Pick<ClusterStatus, 'state'> | null>;
   /** Resolves to whether the framework was removed from Mesos and from the store. */
   tearDown(): Promise<boolean>;
@@ -18,7 +18,10 @@ export type TearDownResult =
 
 const pollIntervalMs = 50;
 
-/** @param withinMs how long to wait for the daemon to subscribe to Mesos */
+/**
+ * Has the daemon tear down its framework, and returns the outcome.
+ * @param withinMs how long to wait for the daemon to subscribe to Mesos
+ */
 export async function tearDownFramework(daemon: RunningDaemon, withinMs: number): Promise<TearDownResult> {
   const why = await awaitTearDownReady(daemon, withinMs);
   if (why !== null) return { kind: 'notTold', why };

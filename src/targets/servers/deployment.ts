@@ -73,7 +73,7 @@ export type Secrets = Readonly<Record<string, string>>;
 
 export const isControlHost = (host: Host): boolean => host.seat !== null;
 
-/** Sorted by seat. */
+/** Returns the control hosts, sorted by seat. */
 export function controlHosts({ hosts }: Pick<Deployment, 'hosts'>): readonly Host[] {
   return hosts.filter(isControlHost).sort((one, other) => Number(one.seat) - Number(other.seat));
 }
@@ -82,7 +82,9 @@ export function settingsOf({ values }: Pick<Deployment, 'values'>): Settings {
   return readSettings([{ place: (flag) => `the deployed setting ${flag}`, values }]);
 }
 
-/** On a site's own Calico, the site's policies may open more, so the default is that of `run`. */
+/**
+ * Returns the deployment's `egress` setting. On a site's own Calico, the site's policies may open more, so the default is that of `run`.
+ */
 export function egressOf({ values, calico }: Pick<Deployment, 'values' | 'calico'>): string {
   return values['egress'] ?? (calico.kind === 'external' ? 'direct' : 'none');
 }

@@ -66,7 +66,7 @@ export async function surveyDeployed(name: string): Promise<readonly HostStatus[
 
 export const deployedHostNames = (name: string): readonly string[] => readPlacement(name).deployment.hosts.map((host) => host.name);
 
-/** The brick of an unreachable host counts as offline. */
+/** Returns the state of a deployment's storage replicas. The brick of an unreachable host counts as offline. */
 export async function deployedReplicas(name: string): Promise<Replicas> {
   const { deployment, paths } = readPlacement(name);
   if (!usesGluster(deployment)) return null;

@@ -90,9 +90,9 @@ export interface Part {
   readonly runsOn: (placement: Placement) => boolean;
   /** The packages, ports and prerequisites for the preflight to check. Must be pure. */
   readonly needs?: (placement: Placement) => Needs;
-  /** Runs on the workstation. Returns secrets to add; an existing one is never replaced. */
+  /** Returns secrets to add; an existing one is never replaced. Runs on the workstation. */
   readonly createSecrets?: (deployment: Deployment, existing: Secrets) => Secrets | Promise<Secrets>;
-  /** Runs on the workstation. Returns what the part needs on a host that only runs containers. Such a host gets no other secret. */
+  /** Returns the secrets that the part needs on a host that only runs containers. Such a host gets no others. Runs on the workstation. */
   readonly workerSecrets?: (host: Host, secrets: Secrets) => Secrets;
   /** The part's files and units. Must have no side effects, and return the same result for the same deployment. */
   readonly resources: (context: PartContext) => Resources;
@@ -108,9 +108,12 @@ export interface Part {
   readonly followMembers?: (context: HookContext) => Promise<void>;
   /** Probes the part on one host. Returns `null` if it is healthy, which must imply that another host can safely be stopped. */
   readonly health?: (context: HookContext) => Promise<Obstacle | null>;
-  /** Runs on each remaining host before `leaving`, which may be dead, is removed. Returns `null` if no data or quorum would be lost. */
+  /**
+   * Returns what prevents the removal of `leaving`, which may be dead; `null` if no data or quorum would be lost. Runs on each remaining
+   * host.
+   */
   readonly canLose?: (context: HookContext, leaving: Host) => Promise<Obstacle | null>;
-  /** Runs on every host before `host` restarts these units, of any part. Returns `null` if that breaks nothing here. */
+  /** Returns what would break here if `host` restarted these units, of any part, or `null`. Runs on every host before the restart. */
   readonly canRestart?: (context: HookContext, host: Host, units: readonly string[]) => Promise<Obstacle | null>;
   /** Removes the part's mounts, links and rules after its units have been stopped. Keeps data. */
   readonly remove?: (context: HookContext) => Promise<void>;

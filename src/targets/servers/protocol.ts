@@ -64,7 +64,7 @@ export type OpenHost = (host: Host) => Duplex;
 export const logHeartbeatMs = 5_000;
 const maxLineBytes = 32 * 1024 ** 2;
 
-/** Starts on a new line, because a login script may have printed something. */
+/** Writes a message as JSON. It starts on a new line, because a login script may have printed something. */
 export const writeMessage = (stream: Writable, message: object): boolean => stream.write(`\n${JSON.stringify({ regent: message })}\n`);
 
 /** Reads the next message, and leaves any following bytes in the stream. Aborting destroys the stream. */
@@ -146,7 +146,10 @@ export async function serveCalls(deployer: Deployer, requests: Readable, replies
   }
 }
 
-/** @param exited resolves to the error for all calls once the deployer has exited */
+/**
+ * Returns a function that calls the deployer's operations over these streams.
+ * @param exited resolves to the error for all calls once the deployer has exited
+ */
 export function callsOver(label: string, replies: Readable, requests: Writable, exited: Promise<Error>): Call {
   let latest: Promise<unknown> = Promise.resolve();
   return async (operation, ...input) => {

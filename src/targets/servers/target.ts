@@ -11,7 +11,10 @@ import { serversCluster } from './cluster.ts';
 
 const defaultLogLines = 1_000;
 
-/** @param prefersSocket reaches the daemon through its host, and so needs no API credentials */
+/**
+ * Creates the `Target` for a deployment.
+ * @param prefersSocket reaches the daemon through its host, and so needs no API credentials
+ */
 export function serversTarget(selection: DeployedSelection, { name, config }: Options, prefersSocket: boolean): Target {
   let isChoiceKnown = (name ?? config) !== undefined;
   function open(throughHost = prefersSocket): Promise<Connection> {

@@ -15,7 +15,10 @@ export interface SshConfig {
 
 export const keyFiles = { key: 'id', certificate: 'id-cert.pub', knownHosts: 'known_hosts' } as const;
 
-/** @throws {UsageError} if a path cannot be written in OpenSSH's syntax */
+/**
+ * Returns the OpenSSH configuration for the cluster's containers.
+ * @throws {UsageError} if a path cannot be written in OpenSSH's syntax
+ */
 export function sshConfigText({ name, program, selection, folder }: SshConfig): string {
   const unusable = [...program, ...selection, folder].find((word) => /["'\\\p{Cc}]|\$\{/u.test(word));
   if (unusable !== undefined)

@@ -91,7 +91,10 @@ async function relayOnce(tunnel: Duplex): Promise<Server> {
   return server;
 }
 
-/** @throws {UsageError} if no running container has that hostname or task id */
+/**
+ * Describes an SSH login to a container.
+ * @throws {UsageError} if no running container has that hostname or task id
+ */
 export function loginTo(cluster: Cluster, container: string, containers: readonly NamedContainer[], user: 'regent' | 'root'): Login {
   const { taskId, address } = findRunningContainer(container, containers);
   return {

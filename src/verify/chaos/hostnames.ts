@@ -8,7 +8,10 @@ import type { ChaosCluster } from './cluster.ts';
 /** Task id for each hostname NAME-k. */
 export type Hostnames = Readonly<Record<string, string>>;
 
-/** Returns `null` if the hosts files differ, or if a hostname is missing or points to no container. */
+/**
+ * Reads the task id of each hostname from the containers. Returns `null` if the hosts files differ, or if a hostname is missing or points
+ * to no container.
+ */
 async function readHostnames(cluster: ChaosCluster): Promise<Hostnames | null> {
   const { containers } = await takeSnapshot(cluster);
   const tables = await Promise.all(containers.map(({ id }) => execIn(cluster, id, 'cat /etc/hosts', { timeoutMs: 4_000 })));

@@ -25,8 +25,7 @@ const listIntervalMs = 300;
 const statusTimeoutMs = 300;
 
 /**
- * Call this before injecting the fault.
- *
+ * Records the elections from now on. Call this before injecting the fault.
  * @param former the current leader
  * @param members the members to poll initially; replacements are added as soon as Mesos reports them
  * @param isElectionDue whether an election is expected, and must therefore be timed precisely

@@ -44,7 +44,10 @@ export interface MixResult {
   readonly failed: readonly string[];
 }
 
-/** @param report called with the description of each injected fault */
+/**
+ * Injects `count` random faults while workloads run.
+ * @param report called with the description of each injected fault
+ */
 export async function runMix(
   cluster: ChaosCluster,
   count: number,
@@ -116,7 +119,10 @@ export async function runMix(
   }
 }
 
-/** A local cluster is one host, which sees its own changes at once with every `share-cache`. */
+/**
+ * Creates the file workload, which tolerates no stale read. A local cluster is one host, which sees its own changes at once with every
+ * `share-cache`.
+ */
 function fileWorkload({ cluster, containers, random }: WorkloadContext): Workload {
   const clients = (): readonly ContainerClient[] => containers().map((container) => containerClient(cluster, container));
   return new FileWorkload({ containers: clients, jupyter: jupyterClient(cluster), random, staleMs: 0 });
@@ -130,7 +136,9 @@ function refreshContainers(cluster: ChaosCluster, before: readonly ObservedConta
   );
 }
 
-/** A member that is running out of memory, or was just cut off, still reports that it is healthy. */
+/**
+ * Waits until the fault has taken effect. A member that is running out of memory, or was just cut off, still reports that it is healthy.
+ */
 export async function awaitLoss({ hasTakenEffect, successor }: InjectedFault): Promise<void> {
   await waitUntil(hasTakenEffect, repairTimeoutMs);
   if (successor !== undefined) await waitUntil(successor.isDone, repairTimeoutMs);
@@ -154,7 +162,7 @@ function canLoseOne(context: FaultContext): Promise<boolean> {
   );
 }
 
-/** After an agent was lost, another one may run two members. */
+/** Whether etcd keeps its quorum without the leader's agent. After an agent was lost, another one may run two members. */
 export async function canLoseLeadersAgent(context: FaultContext): Promise<boolean> {
   const tasks = await context.cluster.tasks().catch(() => []);
   const agent = tasks.find(({ taskId }) => taskId === context.leader.taskId)?.hostname;
@@ -162,7 +170,7 @@ export async function canLoseLeadersAgent(context: FaultContext): Promise<boolea
   return agent !== undefined && canLoseAnyOf(context, [onAgent]);
 }
 
-/** @param groups of task ids; etcd must keep its quorum without any one group */
+/** Whether etcd keeps its quorum without any one of these groups of task ids. */
 async function canLoseAnyOf({ cluster, leader, followers }: FaultContext, groups: readonly (readonly string[])[]): Promise<boolean> {
   const endpoints = [leader, ...followers].map(endpointOf);
   const [listed, statuses] = await Promise.all([cluster.etcd.members(endpoints).catch(() => []), cluster.etcd.statuses(endpoints, 1_000)]);

@@ -11,7 +11,10 @@ const statusTimeoutMs = 300;
 
 export const allPass = (conditions: readonly ConditionResult[]): boolean => conditions.every(({ ok }) => ok);
 
-/** @param verify checks the quick conditions; it is called only if the cheaper `seemsHealthy` passes */
+/**
+ * Whether the cluster meets the quick conditions.
+ * @param verify checks the quick conditions; it is called only if the cheaper `seemsHealthy` passes
+ */
 export async function passesQuickCheck(
   cluster: ChaosCluster,
   verify: (cluster: ChaosCluster, only: readonly string[]) => Promise<readonly ConditionResult[]>,

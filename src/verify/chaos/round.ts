@@ -171,7 +171,10 @@ async function readLosses({ parts }: ChaosCluster): Promise<readonly Record<'tas
   return decisions.flatMap(({ code, fields }) => (code === 'container.lost' ? [fields] : []));
 }
 
-/** @throws {RegentError} `REGENT_CHAOS` if a condition fails, because a fault on an unhealthy cluster proves nothing */
+/**
+ * Checks that all conditions have passed.
+ * @throws {RegentError} `REGENT_CHAOS` if a condition fails, because a fault on an unhealthy cluster proves nothing
+ */
 export function requireHealthy(cluster: ChaosCluster, conditions: readonly ConditionResult[]): void {
   if (!allPass(conditions)) {
     throw new RegentError('REGENT_CHAOS', `the cluster is not healthy: ${failuresOf(conditions).join('; ')}`, {

@@ -39,6 +39,6 @@ def _sum(path: Path, fields: tuple[str, ...]) -> int:
 
 
 def _read(path: Path) -> str:
-    """Unbuffered, because a snapshot process polls these files beside the running cell."""
+    """Reads a file without buffering, because a snapshot process polls these files beside the running cell."""
     with open(path, "rb", buffering=0) as file:
         return file.readall().decode("latin-1")

@@ -16,7 +16,10 @@ const switchOf = (link: string, name = 'forwarding'): string => `/proc/sys/net/i
 const isOff = (path: string): boolean => tryRead(path) === '0\n';
 const recordOf = (site: Site): string => join(stateFolder(site), 'links.json');
 
-/** Once another program enables forwarding everywhere, the links are no longer the router's to guard or to restore. */
+/**
+ * Returns the links that forward only for the router. Once another program enables forwarding everywhere, the links are no longer the
+ * router's to guard or to restore.
+ */
 const recordedLinks = (site: Site): readonly string[] => (isOff(switchOf('all')) ? (tryReadJson<string[]>(recordOf(site)) ?? []) : []);
 
 /** Records and returns the links that forward, or are about to, only for the router. */
@@ -30,7 +33,7 @@ export function claimLinks(site: Site): readonly string[] {
   return links;
 }
 
-/** Calico enables route_localnet on the containers' own links. */
+/** Lists the kernel switches that the router enables. Calico enables route_localnet on the containers' own links. */
 const switchesOf = (site: Site): readonly string[] => [
   ...recordedLinks(site).map((link) => switchOf(link)),
   ...(site.agents === undefined ? [] : [switchOf(site.agents.bridge, 'route_localnet')]),

@@ -32,7 +32,10 @@ async function openIptables(site: Site, program: string, hook: string): Promise<
       await command(program, ['-w', '5', ...(index < 0 ? ['-A', chain] : ['-I', chain, String(index + 1)]), ...rule]);
 }
 
-/** No other program may change firewalld's table. The cluster's own rules still filter what this zone admits. */
+/**
+ * Adds the pool to firewalld's trusted zone, unless it has a zone. No other program may change firewalld's table. The cluster's own rules
+ * still filter what this zone admits.
+ */
 async function openFirewalld(site: Site): Promise<void> {
   if (await succeeds(command('firewall-cmd', [`--get-zone-of-source=${site.pool}`]))) return;
   writeFileSync(firewalldRecord(site), '');

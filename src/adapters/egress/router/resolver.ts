@@ -42,7 +42,7 @@ function addressesOf(host: string): Promise<readonly string[]> {
   return shared;
 }
 
-/** Resolves to `null` if the name is refused. */
+/** Resolves to the records that answer a DNS question, or to `null` if the name is refused. */
 async function recordsFor({ name, type }: Question, client: string, gate: Gate): Promise<Answer[] | null> {
   const host = name.toLowerCase();
   const owner = type === 'SRV' ? host.replace(/^_[a-z\d-]{1,15}\._(tcp|udp)\./, '') : host;

@@ -124,7 +124,7 @@ export class Router implements Gate {
     return new Set(routesOf(grants).map((route) => elementOf(this.#site, route)));
   }
 
-  /** Updates the kernel first, so that closing does not depend on the infra etcd. */
+  /** Applies the policy and the grants. Updates the kernel first, so that closing does not depend on the infra etcd. */
   async #update(isThorough: boolean): Promise<void> {
     const site = this.#site;
     if (this.#isStopped) return;

@@ -13,7 +13,7 @@ export interface Rules {
 /** How long a container can ask why it was refused. */
 export const refusalLifetimeS = 600;
 
-/** A cluster's name has no dot, so this is not another cluster's table. */
+/** The nftables table of the egress rules. A cluster's name has no dot, so this is not another cluster's table. */
 const tableOf = ({ cluster }: Site): string => `ip regent-${cluster}.egress`;
 const removal = (site: Site): string => `add table ${tableOf(site)}\ndelete table ${tableOf(site)}\n`;
 const chain = (name: string, ...rules: readonly string[]): string => `chain ${name} {\n${rules.join('\n')}\n}`;

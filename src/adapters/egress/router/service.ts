@@ -16,7 +16,9 @@ import { stateFolder, type Site } from './site.ts';
 const checkEveryMs = 2_000;
 const retryMs = 500;
 
-/** Runs until the process exits. The kernel keeps carrying the allowed connections after that. */
+/**
+ * Applies each published egress policy to this host, until the process exits. The kernel keeps carrying the allowed connections after that.
+ */
 export function followEgressPolicy(site: Site, etcd: EtcdJsonClient, report: ReportEvent): void {
   const queues = new Queues();
   const mayHaveChanged = monitorChanges([nftMonitor]);

@@ -26,7 +26,7 @@ export const markBit = '0x1000';
 /** The nft condition under which the cluster's other tables let a container's packet out. Without a router, it never holds. */
 export const isMarked = `meta mark & ${markBit} != 0`;
 
-/** The folder exists for as long as the router has changed the host. */
+/** The router's state folder, which exists for as long as its changes to the host do. */
 export const stateFolder = ({ runDir }: Pick<Site, 'runDir'>): string => join(runDir, 'egress');
 
 /** The network namespaces that a packet crosses. `null` is the host's. An agent's may be gone during `down`. */

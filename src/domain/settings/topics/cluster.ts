@@ -4,12 +4,12 @@ import { anyText, decimal, listOf, matching, mebibytes, oneOf, path, wholeNumber
 
 const clusterName = matching(/^[a-z]([a-z0-9-]{0,22}[a-z0-9])?$/);
 
-/** A cluster name is a DNS label, because it names containers, and folders that `down` deletes. */
+/** Whether the text is a valid cluster name. It must be a DNS label, because it names containers, and folders that `down` deletes. */
 export function isClusterName(text: string): boolean {
   return clusterName.read(text) !== null;
 }
 
-/** Debian Policy 5.6.1, except that apt reads a final hyphen as "remove". */
+/** Whether the text is a package name by Debian Policy 5.6.1, without a final hyphen, which apt reads as "remove". */
 const isDebianName = (text: string): boolean => /^[a-z0-9][a-z0-9+.-]{0,98}[a-z0-9+]$/.test(text);
 
 /** Default memory per container if the agents are other machines. */

@@ -9,13 +9,16 @@ const aliases = new Map([
   ...['on', 'true', 'yes', 'all', 'any', '*'].map((word) => [word, 'internet'] as const),
 ]);
 
-/** A mistyped keyword would otherwise pass as a hostname. With a port, it is one. */
+/** Whether the entry looks like a mistyped keyword, which would otherwise pass as a hostname. An entry with a port never does. */
 const resemblesKeyword = (entry: string): boolean =>
   aliases.has(entry) || (/^[a-z]+$/.test(entry) && keywords.some((word) => editDistance(entry, word) <= (word.length > 6 ? 2 : 1)));
 
 const isHostEntry = (entry: string): boolean => parseRule(entry) !== null && !resemblesKeyword(entry);
 
-/** A URL with a path stays invalid: the whole host would be opened. As in `no_proxy`, `.example.org` includes `example.org`. */
+/**
+ * Converts a typed host or URL to an egress entry. A URL with a path stays invalid: the whole host would be opened. As in `no_proxy`,
+ * `.example.org` includes `example.org`.
+ */
 function normalizeHost(typed: string): string {
   const entry = typed
     .toLowerCase()

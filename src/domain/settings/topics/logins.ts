@@ -36,7 +36,10 @@ export type LoginSettings = { readonly [S in (typeof loginSettings)[number] as S
 
 export const withoutLogins: LoginSettings = Object.fromEntries(loginSettings.map(({ key }) => [key, undefined]));
 
-/** @throws {UsageError} if single sign-on is configured only in part */
+/**
+ * Checks that single sign-on has all of its required settings.
+ * @throws {UsageError} if single sign-on is configured only in part
+ */
 export function requireCompleteSso(settings: LoginSettings): void {
   if (settings.logins === false || !loginSettings.some(({ key }) => key !== 'logins' && settings[key] !== undefined)) return;
   const missing = loginSettings.filter(({ key }) => requiredKeys.has(key) && settings[key] === undefined).map(({ flag }) => flag);

@@ -35,7 +35,10 @@ export const notebookSettings = topic('Notebooks:', [
   setting('timezone', timeZone, { help: 'time zone of kernels, terminals and jobs (default: UTC)', commands }),
 ]);
 
-/** @throws {UsageError} if the setting is given, for the modes whose containers run on other machines */
+/**
+ * Rejects `notebook-dir` in the modes whose containers run on other machines.
+ * @throws {UsageError} if the setting is given
+ */
 export function refuseNotebookDir({ notebookDir }: { readonly notebookDir: string | undefined }): undefined {
   if (notebookDir !== undefined)
     throw new UsageError('notebook-dir applies only to a local cluster, because containers on other machines cannot reach the folder', {
@@ -43,7 +46,10 @@ export function refuseNotebookDir({ notebookDir }: { readonly notebookDir: strin
     });
 }
 
-/** @throws {UsageError} if the setting is given, for a cluster whose agents Regent does not manage */
+/**
+ * Rejects `data` for a cluster whose agents Regent does not manage.
+ * @throws {UsageError} if the setting is given
+ */
 export function refuseData({ data }: { readonly data: readonly string[] | undefined }): undefined {
   if (data !== undefined)
     throw new UsageError('data does not apply to `run`, which cannot mount folders on your agents', {

@@ -12,7 +12,7 @@ function isMeshNetwork(text: string): boolean {
   return text === `${address}/24` && isUnicast(address);
 }
 
-/** A path may contain a colon, so only `SCHEME://` makes a URL. */
+/** Whether the text starts with `SCHEME://`. A colon is not enough, because a path may contain one. */
 export const isUrl = (text: string): boolean => /^[a-z][a-z\d+.-]*:\/\//i.test(text);
 
 const packageSource: ValueKind<string> = {

@@ -81,7 +81,10 @@ export class Tasks {
     await this.#removeOrphans();
   }
 
-  /** An orphan remains if the agent lost its work directory, or was killed before it checkpointed the container's id. */
+  /**
+   * Removes the containers that belong to no task. An orphan remains if the agent lost its work directory, or was killed before it
+   * checkpointed the container's id.
+   */
   async #removeOrphans(): Promise<void> {
     const { docker, workDir } = this.#options;
     try {

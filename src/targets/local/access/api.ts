@@ -6,7 +6,10 @@ import { tearDown as tearDownRoute } from '../../../api/routes/cluster.ts';
 import type { OperatorCommand } from '../../../domain/changes/operator-commands.ts';
 import { succeeds } from '../../../util/attempt.ts';
 
-/** @throws {RegentError} `REGENT_NOT_UP` unless the cluster has been started; its daemon may be down */
+/**
+ * Returns an API client for a local cluster.
+ * @throws {RegentError} `REGENT_NOT_UP` unless the cluster has been started; its daemon may be down
+ */
 export function localApi(name: string): ApiClient {
   readClusterFiles(name);
   return new ApiClient(
@@ -19,13 +22,13 @@ export function localApi(name: string): ApiClient {
   );
 }
 
-/** Rejects with `REGENT_NOT_UP` or `REGENT_NO_DAEMON`. */
+/** Reads a local cluster's status. Rejects with `REGENT_NOT_UP` or `REGENT_NO_DAEMON`. */
 export const readStatusOf = async (name: string): Promise<ClusterStatus> => localApi(name).status();
 
-/** For the code that manages a local cluster, which expects that the daemon may be down. */
+/** Returns an API client for the code that manages a local cluster, which expects that the daemon may be down. */
 const clientAt = (socket: string): ApiClient => new ApiClient({ socket }, { completeStatus });
 
-/** `null` if no daemon responds in time. */
+/** Reads the daemon's status; `null` if no daemon responds in time. */
 export function readStatus(socket: string, timeoutMs = 3_000): Promise<ClusterStatus | null> {
   return clientAt(socket)
     .status({ timeoutMs })

@@ -12,7 +12,7 @@ import { grantLogin, type LoginGrant } from '../../../adapters/ssh/operator-logi
 import type { NamedContainer } from '../../../domain/containers/find-container.ts';
 import { nameAt } from '../../../domain/containers/naming.ts';
 
-/** Only the daemon creates or migrates the key file and the secrets. */
+/** Opens the cluster's store for reading. Only the daemon creates or migrates the key file and the secrets. */
 export function openReadOnlyStore({ name, infraEtcd }: LocalCluster): ClusterStore {
   return createClusterStore({ endpoints: infraEtcd, clusterName: name, keyFile: keyPath(name), readOnly: true });
 }

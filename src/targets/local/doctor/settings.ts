@@ -21,7 +21,10 @@ import { checkSso } from '../../../provision/checks/sso.ts';
 import { describeFolder } from '../../../provision/data-folders/folder.ts';
 import { chooseDataFolders } from '../../data-folders/choose.ts';
 
-/** A failed `up` also leaves processes, so check for the configuration too. Only root can see that file. */
+/**
+ * Whether the cluster has been started. A failed `up` also leaves processes, so check for the configuration too. Only root can see that
+ * file.
+ */
 const isStarted = (name: string): boolean => clusterPids(name).length > 0 && (!isRoot || existsSync(configPath(name)));
 
 export async function examineLocalCluster(given: Settings, options: Options, output: Output): Promise<readonly Finding[]> {

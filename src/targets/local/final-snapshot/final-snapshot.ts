@@ -12,9 +12,8 @@ const pollEveryMs = 250;
 const maxSaves = 3;
 
 /**
- * Saves once while the cluster still serves, so that the usual failures (a full or unavailable share) interrupt nothing. Then stops all
- * writes, and saves again if the newest snapshot lacks some.
- *
+ * Takes the last etcd snapshot before the cluster stops. Saves once while the cluster still serves, so that the usual failures (a full or
+ * unavailable share) interrupt nothing. Then stops all writes, and saves again if the newest snapshot lacks some.
  * @returns the newest snapshot in the share; `null` if no container holds etcd data
  * @throws {RegentError} `REGENT_SNAPSHOT_FAILED` if writes may be missing; what could be saved is in the share
  */
@@ -41,7 +40,7 @@ export async function takeFinalSnapshot(members: Members, stopWrites: () => Prom
   }
 }
 
-/** Frozen or stopped members are woken only if they may hold the latest writes. */
+/** Polls the members. Frozen or stopped members are woken only if they may hold the latest writes. */
 async function surveyAwake(members: Members): Promise<Survey> {
   const isConclusive = (survey: Survey): boolean => possiblyAhead(survey).length === 0;
   const first = await members.survey();

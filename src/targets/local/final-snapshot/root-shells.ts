@@ -18,7 +18,10 @@ export interface RootShell {
 
 const engineTimeoutMs = 5_000;
 
-/** Prefers Docker, which needs neither the network nor the infra etcd. SSH covers the Mesos containerizer and an unresponsive engine. */
+/**
+ * Opens a root shell in each container. Prefers Docker, which needs neither the network nor the infra etcd. SSH covers the Mesos
+ * containerizer and an unresponsive engine.
+ */
 export async function openRootShells(cluster: LocalCluster): Promise<readonly RootShell[]> {
   const shells = await throughDocker(cluster).catch(() => []);
   return shells.length > 0 ? shells : throughSsh(cluster);

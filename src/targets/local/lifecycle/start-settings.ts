@@ -66,7 +66,10 @@ function calicoFolder({ calicoBinDir }: Settings, sourceDir: string): string {
   return calicoBinDir;
 }
 
-/** A running cluster keeps its image, also after `image --renew`, so that its containers never differ. */
+/**
+ * Chooses the node image, and builds it if necessary. A running cluster keeps its image, also after `image --renew`, so that its containers
+ * never differ.
+ */
 async function chooseImage(
   { settings, runningImage, lastImage }: ImagePlan,
   packages: NotebookPackages,

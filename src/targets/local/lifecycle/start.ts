@@ -64,6 +64,7 @@ export interface StartOptions {
 }
 
 /**
+ * Starts a local cluster, and waits until it is healthy.
  * @param options the parsed options of `up`
  * @throws {RegentError} `REGENT_NOT_WHOLE` if the cluster runs, but does not become healthy in time
  */
@@ -239,7 +240,10 @@ export async function readToken(cluster: LocalCluster, keyFile: string): Promise
   );
 }
 
-/** @throws {UsageError} if the user's files are unreadable or do not belong together */
+/**
+ * Checks a TLS certificate and its key.
+ * @throws {UsageError} if the user's files are unreadable or do not belong together
+ */
 function checkCertificate(certFile: string, keyFile: string): void {
   try {
     void new TlsFiles(certFile, keyFile);

@@ -39,7 +39,10 @@ export interface StopOptions {
 /** How long a shutdown waits for another command to release the cluster. */
 const shutdownWaitMs = 60_000;
 
-/** @throws {RegentError} `REGENT_KEYS_NOT_SAVED` or `REGENT_FRAMEWORK_LEFT`, unless forced; the cluster then keeps running */
+/**
+ * Stops a local cluster, and with `purge` deletes its data.
+ * @throws {RegentError} `REGENT_KEYS_NOT_SAVED` or `REGENT_FRAMEWORK_LEFT`, unless forced; the cluster then keeps running
+ */
 export async function stopCluster(
   name: string,
   { purge = false, force = false, isShutdown = false }: StopOptions,
@@ -63,7 +66,7 @@ export async function stopCluster(
   return stopped;
 }
 
-/** On success the daemons are stopped and etcd accepts no more writes. */
+/** Takes the final etcd snapshot. On success the daemons are stopped and etcd accepts no more writes. */
 async function saveKeys(cluster: LocalCluster, force: boolean, output: Output): Promise<Snapshot | null> {
   if (!force) await requireMesosReachable(cluster);
   let hasStoppedDaemons = false;

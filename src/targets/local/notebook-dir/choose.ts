@@ -18,6 +18,7 @@ import { readAccounts, refuse, refuseLocation, refuseMissingMount, useSubfolder 
 /** Local file systems with owners, hard links, locks and atomic renames. */
 const fileSystems = /^(ext[234]|xfs|btrfs|zfs|f2fs|bcachefs|jfs|tmpfs|overlay)$/;
 /**
+ * Validates `notebook-dir`, and returns the folder to mount, if any.
  * @param isNamed whether this command names the folder. A saved setting holds only for the folder that it led to before
  * @throws {UsageError} with the reason, if the folder is unsuitable
  * @throws {MachineError} if the kernel cannot mount it
@@ -73,7 +74,7 @@ export async function chooseNotebookDir(settings: Settings, isNamed: boolean): P
   return folder;
 }
 
-/** A stopped cluster keeps its folder. Only a check under `machineLock` is final. */
+/** Rejects a folder that overlaps the notebook folder of another cluster, even a stopped one. Only a check under `machineLock` is final. */
 export function refuseClaimed(name: string, { path }: NotebookDir): void {
   for (const { name: other, notebookDir } of otherClusters(name))
     if (notebookDir !== undefined && overlaps(placeOf(path), placeOf(notebookDir.path)))

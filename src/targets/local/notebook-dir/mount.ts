@@ -43,7 +43,10 @@ function runHelper(folder: NotebookDir, targets: readonly string[]): Promise<Com
 
 export const isMountable = async (folder: NotebookDir): Promise<boolean> => (await runHelper(folder, [])).exitCode === 0;
 
-/** @throws {MachineError} unless the kernel can mount the folder for its owner */
+/**
+ * Checks that the notebook folder can be mounted.
+ * @throws {MachineError} unless the kernel can mount the folder for its owner
+ */
 export async function requireMountable(folder: NotebookDir, fileSystem: string): Promise<void> {
   const { exitCode, stderr } = await runHelper(folder, []);
   if (exitCode !== 0)
@@ -56,8 +59,7 @@ export async function requireMountable(folder: NotebookDir, fileSystem: string):
 }
 
 /**
- * Idempotent. The journal's entry for the storage folder covers these mounts.
- *
+ * Mounts the notebook folder on each agent that lacks it. The journal's entry for the storage folder covers these mounts.
  * @returns the mounts that were missing
  * @throws {MachineError} if the path no longer leads to the folder that was checked
  */
@@ -80,7 +82,7 @@ export function outdatedFolderWarnings({ name, notebookDir, agents }: LocalClust
   return [`notebook-dir: ${missing}, and \`git worktree prune\` there breaks the host's worktrees. ${restartAdvice(name)}`];
 }
 
-/** For `up`, `status` and `verify`. */
+/** Returns the warnings about the notebook folder for `up`, `status` and `verify`. */
 export function notebookDirWarnings(cluster: LocalCluster): readonly string[] {
   const { name, notebookDir } = cluster;
   if (notebookDir === undefined) return [];

@@ -27,7 +27,7 @@ def syscall(*arguments: int | bytes) -> int:
 
 
 def open_user_namespace(uid_map: str, gid_map: str) -> int:
-    """The namespace only carries the maps. Its one process exits when this one does."""
+    """Returns a descriptor of a new user namespace, which only carries these maps. Its one process exits when this one does."""
     (status, report), (hold, release) = os.pipe(), os.pipe()
     if (child := os.fork()) == 0:
         os.close(release)
@@ -43,7 +43,10 @@ def open_user_namespace(uid_map: str, gid_map: str) -> int:
 
 
 def detached_mount(folder: int, namespace: int | None) -> int:
-    """It has no submounts and is private, so that no later mount or unmount passes between it and the user's own mount."""
+    """
+    Returns a descriptor of a detached mount of the folder. It has no submounts and is private, so that no later mount or unmount passes
+    between it and the user's own mount.
+    """
     mount = syscall(OPEN_TREE, folder, b"", OPEN_TREE_CLONE | AT_EMPTY_PATH)
     flags = MOUNT_ATTR_NOSUID | MOUNT_ATTR_NODEV | (0 if namespace is None else MOUNT_ATTR_IDMAP)
     attributes = struct.pack("=4Q", flags, 0, MS_PRIVATE, namespace or 0)

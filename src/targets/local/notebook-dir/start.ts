@@ -9,7 +9,10 @@ import { limitationsOf } from './mount.ts';
 export const checkNotebookDir = ({ settings, inherited }: MergedSettings): Promise<NotebookDir | undefined> =>
   chooseNotebookDir(settings, !('notebook-dir' in inherited));
 
-/** A running cluster keeps the folder that it has mounted. Otherwise this throws as `chooseNotebookDir` does, and reports a change. */
+/**
+ * Returns the notebook folder for this start. A running cluster keeps the folder that it has mounted. Otherwise this throws as
+ * `chooseNotebookDir` does, and reports a change.
+ */
 export async function notebookDirToStart(plan: MergedSettings, warn: (message: string) => void): Promise<NotebookDir | undefined> {
   const { name } = plan.settings;
   const running = clusterPids(name).length === 0 ? null : readDescription(name);

@@ -68,7 +68,10 @@ export async function planRolling(cluster: LocalCluster, running: string, wait: 
   return { ...summary, strategy: 'rolling', steps, run };
 }
 
-/** @throws {RegentError} `REGENT_NOT_NOW` if the cluster is unhealthy, because a faulty new version could then not be detected */
+/**
+ * Lists the steps of a rolling upgrade.
+ * @throws {RegentError} `REGENT_NOT_NOW` if the cluster is unhealthy, because a faulty new version could then not be detected
+ */
 async function describeSteps(cluster: LocalCluster, settings: Settings, image: string): Promise<readonly string[]> {
   const { name } = cluster;
   const problem = await healthProblem(settings);
@@ -86,7 +89,7 @@ async function describeSteps(cluster: LocalCluster, settings: Settings, image: s
   ];
 }
 
-/** An unfinished upgrade to another version may still be replacing containers. */
+/** Aborts a rollout to another image, which an unfinished upgrade may have left running. */
 async function abortOtherRollout(name: string, image: string, output: Output): Promise<void> {
   const rollout = (await readStatus(socketPath(name)))?.rollout;
   if (!isActive(rollout) || rollout?.to.image === image) return;

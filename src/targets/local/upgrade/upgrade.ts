@@ -20,7 +20,7 @@ import { canResumeRestart, planRestart, planResumedRestart } from './by-restart.
 import { planRolling } from './rolling.ts';
 import type { Options } from '../../../config/options.ts';
 
-/** Holds a lock from planning to the end, so that only one upgrade of the cluster runs. */
+/** Upgrades a local cluster. Holds a lock from planning to the end, so that only one upgrade of the cluster runs. */
 export function upgradeLocal(name: string, options: Options, output: Output, approve: ApproveUpgrade): Promise<UpgradePlan> {
   requireRoot();
   const upgrade = async (): Promise<UpgradePlan> => runIfApproved(await planLocal(name, kernelWaitOf(options), output), approve, output);

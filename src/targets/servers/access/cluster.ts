@@ -18,7 +18,7 @@ export interface Connection {
   readonly servers: Servers;
 }
 
-/** Contacts nothing yet, because several commands also work without a daemon. */
+/** Creates the clients for a deployed cluster. It contacts no daemon yet, because several commands also work without one. */
 export async function deployedCluster({ name, ssh }: DeployedSelection, prefersSocket: boolean): Promise<Connection> {
   const servers = ssh === null ? await serversFromHost(name) : serversOverSsh(name, ssh);
   if (prefersSocket) await servers.refresh();
@@ -26,7 +26,7 @@ export async function deployedCluster({ name, ssh }: DeployedSelection, prefersS
   return { name, api: clientFor(name, connect), servers };
 }
 
-/** `null` if no daemon responds soon. */
+/** Reads the active daemon's status; `null` if no daemon responds soon. */
 export async function statusIfActive({ api, servers }: Connection): Promise<ClusterStatus | null> {
   const known = await servers.deployment();
   const status = await api.status({ timeoutMs: daemonTimeoutMs }).catch((error: unknown) => {

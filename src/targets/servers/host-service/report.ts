@@ -40,7 +40,7 @@ const probes: Readonly<Record<string, (placement: Placement) => Promise<boolean>
   },
 };
 
-/** `null` unless this host's daemon is active: a standby does not listen. */
+/** Connects to this host's daemon; `null` unless it is active, because a standby does not listen. */
 function connectToDaemon(name: string): Promise<Duplex | null> {
   return openConnection({ socket: defaultSocketPath(name) }, AbortSignal.timeout(probeTimeoutMs)).catch(() => null);
 }
@@ -82,7 +82,7 @@ async function brickOf(placement: Placement): Promise<HostReport['brick']> {
 /** A program that waits for a frozen client cannot be killed, so reports share one check. */
 let openFilesCheck: Promise<readonly string[] | null> | undefined;
 
-/** Resolves to `null` if the share's client does not respond. */
+/** Reports the state of this host's share mount. Resolves to `null` if the share's client does not respond. */
 async function mountOf({ deployment, paths }: Placement): Promise<Pick<HostReport, 'underReplicatedFiles' | 'hasOutdatedMount'> | null> {
   const { share } = glusterLayout(paths);
   const source = usesGluster(deployment) ? mountSourceOf(share) : undefined;

@@ -15,7 +15,7 @@ export function installedUnits({ deployment: { name }, paths }: Placement): read
     .map((unit) => ({ name: unit.slice(prefix.length, unit.lastIndexOf('.')), unit }));
 }
 
-/** Omits a service that a socket or a timer starts, unless it has failed. */
+/** Reads the states of the installed services. Omits a service that a socket or a timer starts, unless it has failed. */
 export async function unitStates(placement: Placement): Promise<readonly ServiceStatus[]> {
   const units = installedUnits(placement);
   if (units.length === 0) return [];

@@ -69,7 +69,10 @@ export function verifyDeployment(placement: Placement): Promise<Verification> {
   });
 }
 
-/** In the cluster's own Calico, every address that no container has is a leak, unless its host is unreachable. */
+/**
+ * Returns the Calico pool, endpoints and allocations to verify. In the cluster's own Calico, every address that no container has is a leak,
+ * unless its host is unreachable.
+ */
 async function calicoOf(
   { calico, pool }: Deployment,
   settings: DaemonSettings,

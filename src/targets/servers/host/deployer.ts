@@ -119,7 +119,7 @@ export class Deployer {
     return new Systemd(this.#run).log(Object.keys(readLedger(this.#paths)[name]?.units ?? {}));
   }
 
-  /** Also removes a part that only another version of Regent knows. Returns the changes. */
+  /** Removes a part, even one that only another version of Regent knows. Returns the changes. */
   async remove(name: string): Promise<readonly string[]> {
     const changes: string[] = [];
     await removePart(this.#parts.find((part) => part.name === name) ?? { name }, this.#context(changes));

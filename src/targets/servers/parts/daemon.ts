@@ -87,7 +87,10 @@ async function checkBackupAccess({ deployment, host }: Placement): Promise<void>
       });
 }
 
-/** A standby serves nothing, so its connection to the infra etcd shows that it has started. */
+/**
+ * Checks that this host's daemon has started, and that some daemon serves the API. A standby serves nothing, so its connection to the infra
+ * etcd shows that it has started.
+ */
 async function health(context: HookContext): Promise<string | null> {
   const { deployment, run } = context;
   const pid = (await run('systemctl', ['show', '--property=MainPID', '--value', unitName(deployment.name, 'daemon')])).trim();

@@ -33,7 +33,7 @@ export function script({ runtime }: HostPaths, name: string, ...args: readonly s
 
 export const readIfPresent = (path: string): string => (existsSync(path) ? readFileSync(path, 'utf8') : '');
 
-/** @returns whether the file changed */
+/** Writes a file if its content differs, and returns whether it did. */
 export function writeIfChanged(path: string, content: string, mode?: number): boolean {
   if (readIfPresent(path) === content) return false;
   installFile(path, content, mode);

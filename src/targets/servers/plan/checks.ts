@@ -72,7 +72,10 @@ export function clockProblems(listed: readonly Listed[]): readonly Problem[] {
   ];
 }
 
-/** GlusterFS 11 cannot import a volume from version 10. A host that is upgraded in place already has the volume. */
+/**
+ * Finds new control hosts with a newer Debian release than another. GlusterFS 11 cannot import a volume from version 10. A host that is
+ * upgraded in place already has the volume.
+ */
 export function releaseProblems({ record }: Fleet, deployment: Deployment): readonly Problem[] {
   const established = controlHosts(record?.settled?.deployment ?? { hosts: [] });
   const hosts = usesGluster(deployment) ? controlHosts(deployment) : [];
@@ -108,7 +111,10 @@ export function networkProblems({ meshNetwork, pool, calico }: Deployment, host:
   });
 }
 
-/** @param isOwn whether the cluster may already hold the address */
+/**
+ * Checks that the host can hold the floating address.
+ * @param isOwn whether the cluster may already hold the address
+ */
 export function floatingProblems({ floatingAddress }: Deployment, host: Host, facts: Facts, isOwn: boolean): readonly Problem[] {
   if (floatingAddress === null) return [];
   const subnet = `${host.address}/${host.prefixLength}`;
@@ -121,7 +127,10 @@ export function floatingProblems({ floatingAddress }: Deployment, host: Host, fa
   return [];
 }
 
-/** @param own the ports that the cluster's services on this host may already hold */
+/**
+ * Finds the needed ports that other programs use.
+ * @param own the ports that the cluster's services on this host may already hold
+ */
 export function portProblems(
   { ports }: Deployment,
   host: Host,

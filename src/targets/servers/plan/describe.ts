@@ -58,7 +58,10 @@ function settingChanges({ fleet, target: { deployment: after } }: Plan): readonl
 /** Loopback, the links of any cluster, and Docker's bridges, whose traffic has NAT. */
 const unaffectedLink = /^(lo$|regent-wg|cali|vxlan\.calico$|docker\d|br-[\da-f]{12}$)/;
 
-/** A site may have come to rely on the forwarding that an earlier release left open, such as for a VPN without NAT. */
+/**
+ * Warns of hosts that will stop routing between their links. A site may have come to rely on the forwarding that an earlier release left
+ * open, such as for a VPN without NAT.
+ */
 function routingChanges({ supplies: hosts, target }: Plan): readonly string[] {
   return hosts.flatMap(({ server, facts: { hasOpenForwarding, addresses } }) => {
     const links = [...new Set(addresses.map(({ device }) => device))].filter((device) => !unaffectedLink.test(device));

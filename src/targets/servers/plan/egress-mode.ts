@@ -2,7 +2,7 @@
 import type { Settings } from '../../../domain/settings.ts';
 import { settingsOf, type Deployment } from '../deployment.ts';
 
-/** Regent can route only on hosts and in a Calico that it manages. */
+/** Whether Regent can route egress, which it does only on hosts and in a Calico that it manages. */
 export const canRoute = ({ mesos, network }: Settings): boolean => mesos === undefined && network === undefined;
 
 /** Returns the mode to deploy. A routed name opens more than a proxied one, so only a new cluster is routed by default. */

@@ -20,7 +20,10 @@ function knownHost({ record }: Fleet, { facts }: Surveyed): Host | undefined {
   return record?.deployment.hosts.find(({ index }) => isMember && index === facts.record?.self);
 }
 
-/** A known host keeps its address, even if this workstation reaches it at another. `undefined` if the server has no such address. */
+/**
+ * Returns a server's address in the site's network. A known host keeps its address, even if this workstation reaches it at another.
+ * `undefined` if the server has no such address.
+ */
 export function siteAddressOf(fleet: Fleet, listed: Listed): Facts['addresses'][number] | undefined {
   const { entry, facts } = listed;
   // SSH may arrive over IPv6 or loopback.

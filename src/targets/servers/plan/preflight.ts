@@ -32,7 +32,10 @@ interface Subject {
   readonly paths: HostPaths;
 }
 
-/** @throws {MachineError} that lists all problems */
+/**
+ * Checks all hosts, and returns what must be installed on each.
+ * @throws {MachineError} that lists all problems
+ */
 export async function preflight(subject: Subject): Promise<readonly MissingInstallables[]> {
   const results = await inParallel([...subject.servers], ([index, surveyed]) => checkHost(subject, index, surveyed));
   // Another cluster holds the ports, networks and floating address, and the advice to free them would destroy it.

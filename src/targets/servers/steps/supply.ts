@@ -17,7 +17,10 @@ const buildTools: readonly Package[] = [
   { name: 'python3-venv', provides: '/var/lib/dpkg/info/python3-venv.list' },
 ];
 
-/** @param holder a server to copy from if the workstation lacks the artifact */
+/**
+ * Uploads an artifact to a server.
+ * @param holder a server to copy from if the workstation lacks the artifact
+ */
 export async function transfer(artifact: Artifact, server: Server, holder?: Server): Promise<void> {
   const archive = artifact.pack?.() ?? holder?.download(artifact);
   if (archive === undefined)

@@ -48,7 +48,9 @@ export const folderArtifact = (path: string, folder: string): Artifact => fromFi
 /** An artifact that must come from a host. Its size is an estimate. */
 export const absentArtifact = (path: string): Artifact => ({ path, sizeMib: path.startsWith('images/') ? 600 : 100, pack: null });
 
-/** Node and its modules change less often than the sources, so they are an artifact of their own. */
+/**
+ * Returns the artifacts of Regent's program. Node and its modules change less often than the sources, so they are an artifact of their own.
+ */
 export function programArtifacts(): readonly Artifact[] {
   const root = installationRoot;
   const id = commandVersion();

@@ -57,7 +57,10 @@ const paired = [
   ['backup-repository', 'backup-password-file'],
 ] as const;
 
-/** @throws {UsageError} that names the line and the key */
+/**
+ * Reads and validates a cluster file.
+ * @throws {UsageError} that names the line and the key
+ */
 export function readClusterFile(path: string): ClusterFile {
   const source = sourcesOf({ config: path }, { HOME: process.env['HOME'] }, { imageIsPath: true })[0] as SettingSource;
   const settings = readSettings([source]);
@@ -143,7 +146,10 @@ export function requireDeployable(file: ClusterFile): void {
     );
 }
 
-/** Compares only the paths' text; each host checks the rest. The workstation may have the same network mounts, or be a host itself. */
+/**
+ * Checks the folders in `data`. Compares only the paths' text; each host checks the rest. The workstation may have the same network mounts,
+ * or be a host itself.
+ */
 function requireSuitableData(file: ClusterFile): void {
   const { settings, values } = file;
   if (settings.data === undefined) return;

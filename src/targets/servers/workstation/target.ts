@@ -43,7 +43,10 @@ export interface TargetRequest extends Pick<Fleet, 'record' | 'secrets'>, Packag
 const packageFlags = ['mesos', 'calico'].flatMap((engine) => [`${engine}-package`, `${engine}-package-checksum`]);
 const workstationOnly = ['hosts', 'ssh-user', 'ssh-config', 'endpoint', 'credentials', 'image', ...packageFlags];
 
-/** @throws {RegentError} if a named file is unusable, or this version cannot follow the deployed one */
+/**
+ * Derives the desired deployment from the cluster file.
+ * @throws {RegentError} if a named file is unusable, or this version cannot follow the deployed one
+ */
 export async function resolveTarget(request: TargetRequest): Promise<Target> {
   const { file, record } = request;
   const { name, floatingAddress = 'none', httpsPort, apiPort, meshPort, meshNetwork } = file.settings;

@@ -36,7 +36,7 @@ export interface Undeployed {
   readonly packages: readonly string[];
 }
 
-/** Resolves to `null` if the removal is not approved. */
+/** Removes a deployment from its hosts. Resolves to `null` if the removal is not approved. */
 export function removeDeployment(file: ClusterFile, { purge, force, approve }: Request, output: Output): Promise<Undeployed | null> {
   const { name } = file.settings;
   return withServers(file, async (survey) => {
@@ -82,7 +82,7 @@ export function removeDeployment(file: ClusterFile, { purge, force, approve }: R
   });
 }
 
-/** A cluster that never finished starting, or is partly removed, has keys to save only if its etcd runs. */
+/** Takes the final etcd snapshot. A cluster that never finished starting, or is partly removed, has keys to save only if its etcd runs. */
 async function finalSnapshot({ record }: Fleet, servers: readonly Server[]): Promise<Snapshot | null> {
   const api = new RelayedApi(servers);
   if (record?.state === 'running') return saveKeys(api, await api.status());
@@ -90,7 +90,7 @@ async function finalSnapshot({ record }: Fleet, servers: readonly Server[]): Pro
   return status?.leader == null ? null : saveKeys(api, status);
 }
 
-/** The standbys stop first, because one of them would launch the containers again. */
+/** Tears the cluster down. The standbys stop first, because one of them would launch the containers again. */
 async function tearDown({ record }: Fleet, servers: readonly Server[]): Promise<void> {
   const active = await new RelayedApi(servers, record?.state === 'running' ? undefined : 0).activeServer();
   await inParallel(

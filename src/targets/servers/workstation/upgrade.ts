@@ -42,7 +42,10 @@ function toUpgrade({ fleet: { record }, target, stages }: Plan, steps: readonly 
   };
 }
 
-/** An upgrade leaves the share mounted, because a remount invalidates open files. */
+/**
+ * Advises a remount if the previous release was 0.3, 0.4 or 0.5. An upgrade leaves the share mounted, because a remount invalidates open
+ * files.
+ */
 function remountAdvice(before: Deployment): readonly string[] {
   if (!usesGluster(before) || !/^0\.[345]\./.test(before.version)) return [];
   return ['Each host prevents stale reads only after it has remounted the share. See Stale reads in docs/storage.md.'];

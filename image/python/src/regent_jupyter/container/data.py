@@ -64,7 +64,7 @@ def locate(root: str, path: str, follows_last: bool = True) -> str | None:
 
 
 def _may_exist(path: str) -> bool:
-    """A failure of the share must not redirect a save to a data folder."""
+    """Returns False only if the path is known to be missing. A failure of the share must not redirect a save to a data folder."""
     try:
         os.lstat(path)
     except OSError as error:

@@ -35,7 +35,7 @@ def read_head(client: socket.socket) -> tuple[list[bytes], bytes]:
 
 
 def is_in_cluster(host: str) -> bool:
-    """The hosts table lists the names, task id and address of every container."""
+    """Whether the host is a loopback address, or a container's name, task id or address in the hosts table."""
     with open("/etc/hosts") as table:
         is_listed = any(host in line.partition("#")[0].split() for line in table)
     return is_listed or host == "::1" or (host.startswith("127.") and host.replace(".", "").isdigit())

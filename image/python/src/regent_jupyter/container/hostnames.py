@@ -10,12 +10,12 @@ def _entries() -> list[tuple[str, str, str]]:
 
 
 def hostnames() -> dict[str, str]:
-    """NAME-k by task id. A new container may have none yet."""
+    """Returns each container's hostname, NAME-k, by task id. A new container may have none yet."""
     return {task_id: name for _, name, task_id in _entries()}
 
 
 def task_ids() -> dict[str, str]:
-    """The task id by address and by hostname."""
+    """Returns each container's task id by address and by hostname."""
     return {key: task_id for address, name, task_id in _entries() for key in (address, name)}
 
 

@@ -62,7 +62,10 @@ def load_ipython_extension(_shell: object) -> None:
 
 
 def watch_container(log: logging.Logger) -> None:
-    """Called by the kernel supervisor, which runs as the notebook user in every container."""
+    """
+    Recovers or reports the processes on the old mount after each remount. Called by the kernel supervisor, which runs as the notebook user
+    in every container.
+    """
 
     def recover() -> None:
         for process in stale_processes():

@@ -57,7 +57,10 @@ def secret_environment() -> dict[str, str]:
 
 
 def _spellings(value: str) -> set[str]:
-    """Returns the value, each of its lines and the passwords of its URLs, escaped up to twice, as a repr inside HTML is."""
+    """
+    Returns the forms in which a secret may appear in output: the value, each of its lines and the passwords of its URLs. Each is escaped up
+    to twice, as for a repr inside HTML.
+    """
     whole = value.strip() if len(value.strip()) >= MIN_LENGTH else value
     passwords = PASSWORD_IN_URL.findall(value)
     texts = {text for text in (whole, *map(str.strip, value.splitlines()), *passwords, *map(unquote, passwords)) if len(text) >= MIN_LENGTH}

@@ -18,7 +18,7 @@ def is_outage(error: BaseException) -> bool:
 
 
 def wait_for_mount(timeout_s: float) -> None:
-    """Blocks. Raises the last OSError if the outage lasts."""
+    """Blocks until the share responds. Raises the last OSError if the outage lasts."""
     deadline = time.monotonic() + timeout_s
     while True:
         try:

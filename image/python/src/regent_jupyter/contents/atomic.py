@@ -44,7 +44,7 @@ Check = Callable[[], None]
 
 
 def refuse_existing(previous: Previous) -> bool:
-    """The `KeepPrevious` for a name that must still be free."""
+    """Raises FileExistsError. Pass it as the `KeepPrevious` of a write that must not replace a file."""
     raise os_error(errno.EEXIST, previous.file)
 
 
@@ -80,7 +80,7 @@ def writable_target(path: str) -> str:
 
 
 def _writable_target(path: str) -> tuple[str, os.stat_result | None]:
-    """Also returns the status of a regular file."""
+    """Resolves links and checks write access. Returns the target, and its status if it is a regular file."""
     target, status = _follow_links(path)
     if status is None:
         require_writable(os.path.dirname(target))

@@ -35,7 +35,7 @@ class AtomicCheckpoints(AsyncFileCheckpoints):
 
     @override
     async def list_checkpoints(self, path: str) -> list[Model]:
-        """Every rename and deletion calls this. `checkpoint_path` would first try to create the folder."""
+        """Lists a file's checkpoint. Every rename and deletion calls this, so it avoids `checkpoint_path`, which creates the folder."""
         folder, name = os.path.split(self._get_os_path(path))
         stem, extension = os.path.splitext(name)
         os_path = os.path.join(folder, self.checkpoint_dir, f"{stem}-checkpoint{extension}")
@@ -66,7 +66,7 @@ class AtomicCheckpoints(AsyncFileCheckpoints):
 
     @contextmanager
     def _after_change(self, path: str) -> Generator[None]:
-        """Only logs a failure, because the file itself has been renamed or deleted already."""
+        """Logs and suppresses a checkpoint error, because the file itself has been renamed or deleted already."""
         try:
             yield
         except (OSError, HTTPError) as error:

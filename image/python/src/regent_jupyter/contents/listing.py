@@ -83,7 +83,7 @@ def describe_file(os_path: str, path: str) -> Model | None:
 
 
 def _look_up(folder: int, name: str, is_fetched: bool = True) -> _Attributes | None:
-    """None if the entry is gone or unreadable."""
+    """Returns the attributes of a folder's entry, or None if it is gone or unreadable."""
     result = ctypes.create_string_buffer(_STATX.size)
     flags = _AT_SYMLINK_NOFOLLOW | (_AT_STATX_DONT_SYNC if is_fetched else 0)
     if _libc.statx(folder, os.fsencode(name), flags, _STATX_BASIC_STATS, result) == 0:

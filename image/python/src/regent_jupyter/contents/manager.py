@@ -52,7 +52,7 @@ class AtomicContentsManager(AsyncFileContentsManager):
     @override
     @contextmanager
     def perm_to_403(self, os_path: str = "") -> Generator[None]:
-        """Also gives a status to a read-only disk, and to a conflict with another program."""
+        """Converts errors to HTTP 403 for a denied permission or read-only disk, and to 409 for a conflict with another program."""
         try:
             with super().perm_to_403(os_path):
                 yield
@@ -64,7 +64,7 @@ class AtomicContentsManager(AsyncFileContentsManager):
 
     @override
     async def is_hidden(self, path: str) -> bool:  # pyright: ignore[reportIncompatibleMethodOverride]
-        """Jupyter also looks up each parent, for a flag that Linux does not have."""
+        """Whether the path is hidden. Unlike Jupyter, it does not check each parent for a flag that Linux does not have."""
         os_path = os.path.normpath(self._get_os_path(path))
         relative = os.path.relpath(os_path, self.root_dir)
         with self.perm_to_403(os_path):
@@ -108,7 +108,7 @@ class AtomicContentsManager(AsyncFileContentsManager):
         await asyncio.to_thread(move, source, target)
 
     def _keep_previous(self, os_path: str) -> KeepPrevious | None:
-        """A subclass may keep the content that a save replaces."""
+        """Returns the callback that keeps the content which a save replaces. Only subclasses have one."""
         return None
 
     @override
@@ -121,7 +121,7 @@ class AtomicContentsManager(AsyncFileContentsManager):
     async def get(  # pyright: ignore[reportIncompatibleMethodOverride]
         self, path: str, content: bool = True, type: str | None = None, format: str | None = None, require_hash: bool = False
     ) -> Model:
-        """Every save ends with the plainest form of this call."""
+        """Returns the model of a file or folder. A request without content, with which every save ends, takes a fast path."""
         path = path.strip("/")
         is_plain = not (content or type or require_hash or _has_dot_name(path))
         with suppress(OSError):

@@ -13,7 +13,7 @@ UNAVAILABLE = "The shared storage is unavailable"
 
 
 def os_path_of(root: str, path: str) -> str:
-    """Jupyter's own method makes a lookup, only to see whether the path can be encoded."""
+    """Converts an API path to a path in the root folder. Unlike Jupyter's method, it needs no lookup to check the encoding."""
     os_path = to_os_path(ApiPath(path), root)
     with suppress(UnicodeError):
         if b"\0" not in os.fsencode(os_path) and os.path.commonpath([root, os_path]) == os.path.normpath(root):
@@ -32,7 +32,10 @@ def mode_of(os_path: str, follow_symlinks: bool = True) -> int:
 
 
 def _status_of(os_path: str, follow_symlinks: bool = True) -> os.stat_result | None:
-    """Returns None if there is no such file. Jupyter would take a failure of the share for that too, and overwrite the file."""
+    """
+    Returns a file's status, or None if it is missing. Raises HTTPError if the share fails, because Jupyter would take the file for missing
+    and overwrite it.
+    """
     try:
         return os.stat(os_path, follow_symlinks=follow_symlinks)
     except (OSError, ValueError) as error:

@@ -33,8 +33,8 @@ _retained: SimpleQueue[tuple[float, str]] = SimpleQueue()
 
 def staging_folder(target: str, device: int | None = None) -> str:
     """
-    Returns STAGING if possible. The target's own folder is needed on another file system, which no rename reaches, and for a new file
-    that must inherit a group or an ACL. `device` is that of a target that exists.
+    Returns the folder in which to build `target`, which is STAGING if possible. The target's own folder is needed on another file system,
+    which no rename reaches, and for a new file that must inherit a group or an ACL. `device` is that of a target that exists.
     """
     parent = os.path.dirname(target)
     if device is None and not passes_access_on(parent, status := os.stat(parent)):
@@ -141,7 +141,7 @@ def _sweep() -> None:
 
 
 def _sweep_folder(folder: str, prefix: str) -> None:
-    """The folder is the user's, so only names with the random prefix of that server are removed."""
+    """Removes an earlier server's staged files, which have its random prefix, from a user's folder."""
     with suppress(OSError):
         for name in os.listdir(folder):
             if name.startswith(prefix):
@@ -149,7 +149,10 @@ def _sweep_folder(folder: str, prefix: str) -> None:
 
 
 def _records_unfinished_upload(entry: os.DirEntry[str]) -> bool:
-    """Without its record, the late last chunk of an expired upload would be appended to the old file."""
+    """
+    Whether the entry is the record of an unfinished upload. Without its record, the late last chunk of an expired upload would be appended
+    to the old file.
+    """
     if not (entry.name.startswith(UPLOAD_PREFIX) and entry.name.endswith(".json")):
         return False
     with open(entry.path, "rb") as record:

@@ -20,7 +20,7 @@ class Content:
     """Bytes, or a range of an open file, as pieces that can be read repeatedly. A file that has shrunk raises OSError with EBUSY."""
 
     def __init__(self, source: bytes | IO[bytes], size: int = 0) -> None:
-        """The range has `size` bytes from the file's current position."""
+        """Wraps bytes, or the `size` bytes that follow a file's current position."""
         self._source = source if isinstance(source, bytes) or size > SMALL_BYTES else source.read(size)
         self._start = 0 if isinstance(self._source, bytes) else self._source.tell()
         self.size = len(self._source) if isinstance(self._source, bytes) else size

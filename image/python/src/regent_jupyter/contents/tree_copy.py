@@ -59,7 +59,7 @@ class TreeCopy:
         return entries.keys() == self._copied.keys() and all(is_unchanged(self._copied[key], entries[key]) for key in entries)
 
     def remove_originals(self, source: str) -> None:
-        """Removes only what the copy has. New and changed files stay, with their folders, and another `update` adds them."""
+        """Removes the originals that have been copied. New and changed files stay, with their folders, and another `update` adds them."""
         copied = sorted(self._copied.items())
         self._copied = {}
         for key, status in copied:

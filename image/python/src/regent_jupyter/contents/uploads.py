@@ -87,7 +87,7 @@ class Upload:
                 os.unlink(self._data)
 
     def _is_staged(self) -> bool:
-        """os.path.exists() would also be false if the share failed."""
+        """Whether the upload's staged file exists. os.path.exists() would also be false if the share failed."""
         try:
             os.stat(self._data)
         except FileNotFoundError:
@@ -113,7 +113,10 @@ class Upload:
         return False
 
     def _append_to_target(self, content: bytes) -> int:
-        """In Jupyter's API, a last chunk without a first one creates the file or appends to it."""
+        """
+        Stages the target's content followed by this chunk, and returns the size. In Jupyter's API, a last chunk without a first one creates
+        the file or appends to it.
+        """
         self._reset()
         with suppress(FileNotFoundError):
             shutil.copyfile(self._target, self._data)

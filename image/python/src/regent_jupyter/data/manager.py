@@ -47,7 +47,10 @@ class DataContentsManager(AtomicContentsManager):
 
     @override
     def _keep_previous(self, os_path: str) -> KeepPrevious:
-        """Another user's file is rewritten in place. If that is interrupted, a copy that nothing sweeps has the previous content."""
+        """
+        Returns a callback that copies a file before it is rewritten in place, as another user's file is. If the write is interrupted, the
+        copy remains and is never cleaned up.
+        """
 
         def keep(previous: Previous) -> bool:
             if previous.is_in_place:

@@ -20,7 +20,7 @@ WRITE_TIMEOUT_S = 20
 
 
 def entries(client: Client) -> Iterator[tuple[str, str]]:
-    """Keys and values in base64. Keys with a lease belong to its holder and are left out."""
+    """Yields the keys and values in base64. Keys with a lease belong to its holder and are left out."""
     begin = b"\0"
     while True:
         page = client.call("kv/range", {"key": encoded(begin), "range_end": encoded(b"\0"), "limit": KEYS_PER_PAGE, "keys_only": True})
@@ -50,7 +50,7 @@ def batches(requests: Iterable[dict[str, str]]) -> Iterator[list[Json]]:
 
 
 def commit(target: Client, operation: str, batch: list[Json]) -> None:
-    """Overrides the quota: a restore must not stop halfway."""
+    """Writes a batch of operations. Overrides the quota, because a restore must not stop halfway."""
 
     def attempt() -> None:
         try:

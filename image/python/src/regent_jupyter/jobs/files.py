@@ -37,7 +37,7 @@ REPORT_START = b'<!doctype html><meta charset="utf-8"><meta name="generator" con
 
 
 def _restore_marker() -> Path:
-    """backup/archive.py puts this file into every backup that has jobs."""
+    """Returns the path of the marker that backup/archive.py puts into every backup that has jobs."""
     return FOLDER.with_name("jobs-restored")
 
 
@@ -253,12 +253,12 @@ def read_log(key: str, offset: int) -> Json:
 
 
 def record_rename(source: str, target: str) -> bool:
-    """Returns False if the cluster has never had a job."""
+    """Records a rename for the daemon. Returns False if the cluster has never had a job."""
     return FOLDER.exists() and create(f"renames/{time.time_ns():x}", {"from": source, "to": target})
 
 
 def read_renames() -> list[Json]:
-    """The oldest ones, in order."""
+    """Returns up to MAX_RENAMES recorded renames, oldest first."""
     renames: list[Json] = []
     for name in sorted(_names("renames"))[:MAX_RENAMES]:
         with suppress(FileNotFoundError, ValueError, TypeError):

@@ -69,7 +69,10 @@ class KernelLease:
         self._listener.listen()
 
     def enforce(self, now: float) -> bool:
-        """Call this before a read, which may take long. Returns whether the lease needs that read."""
+        """
+        Freezes kernels and terminals if their lease has expired, and returns whether the lease needs a read from etcd. Call this before
+        that read, which may take long.
+        """
         is_needed = _has_sessions() or bool(self._frozen or self._waiting)
         self._is_in_use &= is_needed
         if self._is_in_use and now >= self.until:
@@ -106,7 +109,7 @@ class KernelLease:
                     client.send(b"1")
 
     def _freeze(self) -> None:
-        """Repeated at every failed read, since the user can send SIGCONT."""
+        """Stops kernels and terminals with SIGSTOP. Repeated at every failed read, since the user can send SIGCONT."""
         generation: list[int] = []
         with suppress(OSError, ValueError):
             generation = [int(SUPERVISOR_PID.read_text())]

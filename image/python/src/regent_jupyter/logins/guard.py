@@ -23,7 +23,7 @@ class Refusal(RequestHandler):
 
     @override
     def check_xsrf_cookie(self) -> None:
-        """Nothing is changed."""
+        """Skips the check, because this handler changes nothing."""
 
     @override
     def prepare(self) -> None:
@@ -34,7 +34,7 @@ class Refusal(RequestHandler):
 
     @override
     def data_received(self, chunk: bytes) -> None:
-        """The body is dropped."""
+        """Discards the request's body."""
 
 
 class Guard(Router):

@@ -170,7 +170,10 @@ RULES = (
 
 
 def handler_for(request: HTTPServerRequest, route: str, handler: object) -> type[RequestHandler] | None:
-    """`route` is the path below the base URL, and `handler` the class that Jupyter has chosen for it. None refuses the request."""
+    """
+    Returns the handler class for a viewer's request, or None to refuse it. `route` is the path below the base URL, and `handler` the class
+    that Jupyter has chosen for it.
+    """
     length = request.headers.get("Content-Length", "0")
     if "Transfer-Encoding" in request.headers or not length.isdecimal() or int(length) > MAX_BODY_BYTES:
         return None

@@ -20,12 +20,15 @@ from .runs import Json, Run, key_of
 
 
 def _is_unsaved(run: Run, entry: Entry) -> bool:
-    """Whether it has, or will have, something that no file has and no page will save."""
+    """Whether the run has, or may still produce, output that is not in its file and that no open page will save."""
     return entry.status != "dropped" and not run.is_attended and (run.state != "ended" or is_behind(entry, run))
 
 
 def _view(path: str, run: Run, entry: Entry, cursor: Any) -> Json | None:
-    """A cursor is the content revision that the page shows, and that of the pieces that it holds. It is None if it needs no output."""
+    """
+    Describes a run for a page, or returns None if there is nothing to report. `cursor` has the content revision that the page shows and
+    that of the pieces that it holds, or is None if the page needs no output.
+    """
     match cursor:
         case [int(shown), int(held)] if shown < run.content_revision:
             pieces = run.update_since(held, entry.cleared)["pieces"]

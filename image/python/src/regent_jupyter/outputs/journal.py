@@ -33,7 +33,10 @@ def _parse(part: bytes) -> Json:
 
 
 def _hint(metadata: Json) -> Json | None:
-    """The page's side is `Hint` in api.ts. The path is None for a request that is no cell of a notebook, such as a console's."""
+    """
+    Returns the `Hint` (api.ts) in a request's metadata, or None. The path is None for a request that is no cell of a notebook, such as a
+    console's.
+    """
     match hint := metadata.get("regent"):
         case {"path": None | str()}:
             return _dict(hint)
@@ -69,7 +72,10 @@ class Journal:
         self._size = 0
 
     def on_request(self, owner: str, parts: list[bytes], sessions: list[list[Any]], fileless: Collection[str] = ()) -> None:
-        """Takes a client's message on the shell channel. A session is its id, path, name and type. `fileless` are paths without a file."""
+        """
+        Starts to record a run if a client's shell message executes a notebook cell. A session is its id, path, name and type. `fileless`
+        are paths without a file.
+        """
         if b'"cellId"' not in parts[2]:
             return
         header, metadata, content = _parse(parts[0]), _parse(parts[2]), _parse(parts[3])
@@ -88,7 +94,7 @@ class Journal:
                 self._forget_delivered()
 
     def on_message(self, kind: str, request: str, parts: list[bytes]) -> None:
-        """Takes a message of the kernel. `request` is the id of its parent."""
+        """Records a kernel's message in its run. `request` is the id of its parent."""
         recording = self._recordings.get(request)
         if kind == "input_request":
             # The next reply may be a password for a request that is not recorded.
@@ -138,7 +144,7 @@ class Journal:
             self._touch(run)
 
     def set_stored(self, revisions: dict[str, int]) -> None:
-        """The content revisions that the files have. Such runs are kept only for late output, while there is room."""
+        """Notes which content revision of each run is stored in a file. Such runs are kept only for late output, while there is room."""
         self._stored = revisions
 
     def forget(self, run_ids: Collection[str]) -> None:
@@ -240,7 +246,10 @@ class Journal:
                 self.forget([run_id])
 
     def _forget_delivered(self) -> None:
-        """A script may use a new cell id for each request, and never save."""
+        """
+        Drops the oldest delivered runs while the journal exceeds twice its limits. A script may use a new cell id for each request, and
+        never save.
+        """
         while self._size > 2 * KERNEL_BYTES or len(self._recordings) > 2 * MOST_RUNS:
             if (oldest := next((run for run in self.runs.by_id.values() if run.delivered_at), None)) is None:
                 return

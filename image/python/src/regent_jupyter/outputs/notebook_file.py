@@ -60,7 +60,7 @@ def serialized(notebook: Json) -> bytes:
 
 
 def _is_git_busy(path: str) -> bool:
-    """Git takes this lock before it replaces a file."""
+    """Whether an enclosing repository has a recent index.lock, which git creates before it replaces a file."""
     for folder in Path(path).parents:
         with suppress(OSError, ValueError):
             git = folder / ".git"
@@ -90,7 +90,7 @@ class NotebookFile:
         return notebook
 
     def replace(self, content: bytes, keep: KeepPrevious | None) -> list[float]:
-        """Returns the new stamp. Raises ChangedError."""
+        """Replaces the file's content, and returns the new stamp. Raises ChangedError if the file has changed meanwhile."""
 
         def keep_linked(previous: Previous) -> bool:
             # The second link is that of `_undoing_if_written`.

@@ -50,7 +50,10 @@ class Run:
 
     @property
     def cell_key(self) -> tuple[str, str]:
-        """A run replaces an earlier one with the same key. The same cell in another state of the file, as on a branch, has another key."""
+        """
+        Returns the key under which a run replaces an earlier one. The same cell in another state of the file, as on a branch, has another
+        key.
+        """
         return self.cell_id, str((self.hint or {}).get("base"))
 
     @property
@@ -80,7 +83,7 @@ class Run:
         return outputs
 
     def update_since(self, revision: int, after: Mark | None = None) -> Json:
-        """Omits the outputs that a reader at `revision` has."""
+        """Returns the run as JSON, without the outputs that a reader at `revision` already has."""
         pieces = [[number, at, output if at > revision else None] for number, (at, output) in self.pieces_after(after).items()]
         return {**vars(self), "pieces": pieces}
 
@@ -105,7 +108,7 @@ class Runs:
         return {"revision": self.revision, "ids": list(self.by_id), "changed": changed}
 
     def updated(self, update: Json) -> "Runs":
-        """`update` must start at this revision or an earlier one. Fields of later releases are ignored."""
+        """Returns the runs after an update, which must start at this revision or an earlier one. Fields of later releases are ignored."""
         if update["revision"] <= self.revision:
             return self
         runs = dict(self.by_id)

@@ -52,7 +52,7 @@ class Meter:
 
 
 def free_caches(keep: str = "") -> None:
-    """Links are kept, because they lead to downloads on the share."""
+    """Deletes the caches except `keep`, and the bytecode. Links are kept, because they lead to downloads on the share."""
     cache = Path(layout.CACHE)
     with suppress(OSError):
         for path in [] if cache.is_symlink() else list(cache.iterdir()):

@@ -54,7 +54,7 @@ class ReadinessHandler(RequestHandler):
 
     @override
     def _log(self) -> None:
-        """A failure repeats every second and would displace Jupyter's own messages."""
+        """Logs nothing. A failure repeats every second and would displace Jupyter's own messages."""
 
 
 def install(app: ServerApp) -> None:

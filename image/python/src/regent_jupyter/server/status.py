@@ -51,7 +51,7 @@ async def _container_state(host: Host) -> str:
 
 
 def _cluster_size(names: Iterable[str], present: int) -> int:
-    """A dead container leaves the roster, but keeps its hostname until it is replaced."""
+    """Estimates the cluster's size from the hostnames. A dead container leaves the roster, but keeps its hostname until it is replaced."""
     numbered = (int(name.rpartition("-")[2]) + 1 for name in names)
     return max(SMALLEST_CLUSTER, present, *numbered)
 

@@ -15,12 +15,15 @@ def is_container(host: str, port: int) -> bool:
 
 
 def is_proxied(host: str) -> bool:
-    """The proxy refuses every port of the containers, so a tunnel on localhost is reached directly."""
+    """
+    Whether SSH to this host needs the egress proxy. The proxy refuses every port of the containers, so a tunnel on localhost is reached
+    directly.
+    """
     return needs_proxy() and not is_container(host, SSH_PORT)
 
 
 def connect_through_proxy(host: str, port: int, timeout_s: float | None) -> socket.socket:
-    """Raises OSError, with the proxy's reason if it refuses."""
+    """Opens a connection through the egress proxy. Raises OSError, with the proxy's reason if it refuses."""
     if not host.isprintable() or " " in host:
         raise OSError(f"invalid hostname {host!r}")
     authority = f"[{host}]:{port}" if ":" in host else f"{host}:{port}"

@@ -20,7 +20,7 @@ class Batch:
         return any(map(is_live_checkpoint, self._of_path[path].values()))
 
     def add(self, version: Version) -> None:
-        """Takes versions oldest first."""
+        """Adds a version, and drops repeated content. Versions must be added oldest first."""
         others = self._of_path[version.path]
         for last in [each for each in others.values() if each.is_last_save and each.id < version.id and version.kind == "save"]:
             # A replaced file does not say who wrote it, but the copy of its save does.

@@ -39,7 +39,7 @@ MAX_TIME_S = datetime(9999, 1, 1, tzinfo=UTC).timestamp()
 
 class VersionCheckpoints(AsyncGenericCheckpointsMixin, AsyncCheckpoints):
     def __init__(self, manager: "VersionedContentsManager", files: AtomicCheckpoints) -> None:
-        """`files` are Jupyter's own checkpoints in .ipynb_checkpoints, for whatever the history cannot hold."""
+        """Serves checkpoints from the history, or from `files` (Jupyter's .ipynb_checkpoints) if the history cannot hold them."""
         super().__init__(parent=manager, log=manager.log)
         self._manager, self._history, self._files = manager, manager.history, files
         # The list has the newest checkpoint under two ids, and a client may delete both. These are the second ids, by path.
@@ -99,12 +99,12 @@ class VersionCheckpoints(AsyncGenericCheckpointsMixin, AsyncCheckpoints):
 
     @override
     async def rename_all_checkpoints(self, old_path: str, new_path: str) -> None:
-        """The versions have followed the file already."""
+        """Renames Jupyter's own checkpoints. The versions in the history were renamed with the file."""
         await self._files.rename_all_checkpoints(old_path, new_path)
 
     @override
     async def delete_all_checkpoints(self, path: str) -> None:
-        """Jupyter calls this when it deletes a file, whose versions outlast it."""
+        """Deletes Jupyter's own checkpoints of a deleted file. Its versions stay in the history."""
         await self._files.delete_all_checkpoints(path)
 
     @override
@@ -124,7 +124,7 @@ class VersionCheckpoints(AsyncGenericCheckpointsMixin, AsyncCheckpoints):
         return {"type": "file", "format": "base64", "content": base64.b64encode(content).decode()}
 
     def newest(self, path: str) -> Version | None:
-        """Blocks."""
+        """Returns the file's newest checkpoint, or None. Blocks."""
         if versions_bytes():
             try:
                 return legacy.newest_checkpoint(self._history.versions(path))
@@ -133,7 +133,7 @@ class VersionCheckpoints(AsyncGenericCheckpointsMixin, AsyncCheckpoints):
         return legacy.newest_checkpoint(legacy.versions(self._manager.root_dir, path))
 
     async def ensure_file(self, path: str) -> None:
-        """As in Jupyter, a saved notebook has a checkpoint, also if the history cannot hold it. This never fails the save."""
+        """Creates a checkpoint in .ipynb_checkpoints if a saved notebook has none, as Jupyter does. A failure is only logged."""
         try:
             if versions_bytes() and not self._manager.is_excluded(path):
                 has_checkpoint = self._history.store.has_checkpoint(self._manager.history_path(path))
@@ -146,7 +146,7 @@ class VersionCheckpoints(AsyncGenericCheckpointsMixin, AsyncCheckpoints):
             self._manager.log.warning("Cannot create the first checkpoint of %r: %s", path, error)
 
     async def _read(self, checkpoint: str | Model, path: str) -> bytes:
-        """nbdime passes an entry of the list instead of its id."""
+        """Returns a checkpoint's content. Also accepts an entry of the checkpoint list, which nbdime passes instead of an id."""
         manager, checkpoint_id = self._manager, checkpoint if isinstance(checkpoint, str) else checkpoint["id"]
         with http_errors(f"read a checkpoint of {path}"):
             if await self._is_jupyters(checkpoint_id, path):
@@ -156,7 +156,7 @@ class VersionCheckpoints(AsyncGenericCheckpointsMixin, AsyncCheckpoints):
             return await manager.in_history_thread(self._history.read, version)
 
     async def _is_jupyters(self, checkpoint_id: str, path: str) -> bool:
-        """Jupyter keeps its own checkpoints of hidden files, and in the container those of a read-only folder."""
+        """Whether Jupyter stores this checkpoint itself, as it does for hidden files and, in the container, for read-only folders."""
         if self._manager.is_excluded(path):
             return True
         folder = os.path.dirname(self._manager.os_path(path))
@@ -168,7 +168,10 @@ class VersionCheckpoints(AsyncGenericCheckpointsMixin, AsyncCheckpoints):
         return self._files.checkpoint_path(checkpoint_id, path)
 
     def _fall_back(self, error: OSError) -> None:
-        """JupyterLab cannot open or save a document without the checkpoint API, so it must outlast an unusable store."""
+        """
+        Logs the fallback to .ipynb_checkpoints, or raises HTTPError if the share is unavailable. JupyterLab cannot open or save a document
+        without the checkpoint API, so that must work even if the store is unusable.
+        """
         if is_outage(error):
             raise HTTPError(500, "The shared storage is unavailable") from error
         self._manager.log.warning("Using .ipynb_checkpoints instead of the history: %s", error)

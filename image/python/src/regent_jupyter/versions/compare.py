@@ -19,7 +19,7 @@ TOO_LARGE = "The versions are too large to compare."
 
 
 def compare(path: str, old: bytes, new: bytes) -> str:
-    """The hunks of a diff, or a sentence if there can be none. Empty if the contents are equal."""
+    """Returns the hunks of a diff, or a message if the contents are binary or too large. Returns "" if they are equal."""
     if old == new:
         return ""
     if b"\0" in old or b"\0" in new:
@@ -29,7 +29,7 @@ def compare(path: str, old: bytes, new: bytes) -> str:
 
 
 def sections(path: str, old: bytes, new: bytes) -> list[Any] | None:
-    """The differences side by side. None if there are none, or if only `compare` can describe them."""
+    """Returns the differences for the side-by-side view, or None if there are none or only `compare` can describe them."""
     if old == new:
         return None
     with NamedTemporaryFile() as old_file, NamedTemporaryFile() as new_file:

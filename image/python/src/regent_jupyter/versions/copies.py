@@ -77,7 +77,7 @@ class Copies:
         self._latest.clear()
 
     def close_logs(self) -> list[str]:
-        """Returns the logs to which nothing more is added."""
+        """Starts a new log if the open one has records, and returns the paths of all closed logs."""
         with self._lock:
             if not self._is_empty:
                 self._close()
@@ -92,7 +92,7 @@ class Copies:
             return [log for log in logs if not self._log or log != self._log.name]
 
     def forget_log(self) -> None:
-        """For a store that was removed, together with the open log."""
+        """Closes the open log and forgets the latest copies, because the store may have been removed."""
         with self._lock:
             self._close()
             self.forget_latest()

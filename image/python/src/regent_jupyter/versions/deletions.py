@@ -91,7 +91,10 @@ class Deletions:
         return True
 
     def settle(self, wait_s: float = 0) -> Future[None]:
-        """Starts to copy the deletions in transit to the share, and retries failed copies. Does not wait behind an earlier call."""
+        """
+        Starts to copy the deletions in transit to the share, and retries failed copies. Waits up to `wait_s` for the result, unless an
+        earlier call is still running.
+        """
         is_idle = self._settling is None or self._settling.done()
         self._settling = settling = self._copier.submit(self._settle_all)
         wait([settling], wait_s if is_idle else 0)
@@ -120,7 +123,10 @@ class Deletions:
             return index.versions.get(deletion_id)
 
     def move_back(self, version: Version, target: str) -> bool:
-        """Takes a deletion out of the trash. Returns False for a file that does not return to its own, free name, and must be copied."""
+        """
+        Moves a deletion from the trash to `target`. Returns False if the caller must copy a file instead, because it was deleted with its
+        folder, or because `target` exists or is not its original path.
+        """
         destination = os.path.join(self._store.root, target)
         is_undo = (deletion := self._find(version.id)) is not None and target == version.path == deletion.path
         if version.type == "file" and (not is_undo or trees.status_of(destination)):
@@ -163,7 +169,7 @@ class Deletions:
         raise DamagedError
 
     def folder_access(self, version: Version, folder: str) -> Access | None:
-        """Returns the access for a folder, given by absolute path, that the restore of a version must create. None is the default."""
+        """Returns the permissions for a parent folder that a restore must create, or None for the default. `folder` is absolute."""
         if not (is_within(version.path, path := os.path.relpath(folder, self._store.root)) or version.is_deleted_outside):
             return None
         if (deletion := self._find(version.deletion)) and is_within(path, deletion.path) and (found := self._trash.find(deletion, path)):

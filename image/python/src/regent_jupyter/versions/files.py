@@ -19,7 +19,7 @@ def is_full(error: BaseException | None) -> bool:
 
 @contextmanager
 def unless_full() -> Generator[None]:
-    """For writes that can wait: versions must stay readable and removable on a full share."""
+    """Suppresses the error of a full share, on which versions must stay readable and removable. Use it for writes that can wait."""
     try:
         yield
     except OSError as error:

@@ -40,7 +40,7 @@ class _Handler(APIHandler):
 
     @override
     def write_error(self, status_code: int, **details: Any) -> None:
-        """Jupyter's own method doubles each percent sign in a file name."""
+        """Sends the error's message as JSON. Jupyter's own method doubles each percent sign in a file name."""
         _, error, _ = details.get("exc_info", (None, None, None))
         if isinstance(error, HTTPError) and (message := error.get_message()):
             self.finish({"message": message})
@@ -48,7 +48,7 @@ class _Handler(APIHandler):
             super().write_error(status_code, **details)
 
     def optional(self, name: str) -> str | None:
-        """Tornado's own methods replace control characters, which a file name may contain."""
+        """Returns a query argument, or None. Tornado's own methods replace control characters, which a file name may contain."""
         values = self.request.query_arguments.get(name)
         return os.fsdecode(values[-1]) if values else None
 
@@ -105,7 +105,7 @@ class DiffHandler(_Handler):
         self.finish({"path": path, **result})
 
     async def _content(self, path: str, version_id: str | None) -> bytes | None:
-        """None if it is too large."""
+        """Returns the content of a version, or of the current file if there is no id. Returns None if it is too large to compare."""
         if version_id is None:
             return await self.manager.in_history_thread(_current_content, os.path.join(self.manager.root_dir, path))
         version = await self.manager.find_version(path, version_id)

@@ -35,11 +35,14 @@ class History:
         self.deleted = Deletions(self.store, self._changed)
 
     def start_upkeep(self) -> None:
-        """Only the serving Jupyter calls this, for the contents manager that is in place after its extensions have loaded."""
+        """
+        Starts the thread that maintains the store. Only the serving Jupyter calls this, for the contents manager that is in place after its
+        extensions have loaded.
+        """
         upkeep.start(self.store, self._changed, self.deleted.settle)
 
     def keep_previous(self, path: str, previous: Previous) -> bool:
-        """Keeps the content that a save replaces, as a `KeepPrevious`. It takes no lock."""
+        """Keeps the content that a save replaces, without locking the index. Returns whether it was kept as a hard link."""
         file, status, _, is_in_place, _ = previous
         if not is_kept(status.st_size) or (self.interim.includes(path, status) and not is_in_place):
             return False
@@ -81,7 +84,7 @@ class History:
         self._changed.set()
 
     def keep_now(self, path: str) -> bool:
-        """Makes a file's content a version. False unless the history has it afterwards, and has room to keep it."""
+        """Stores a file's current content as a version. Returns False if it is too large, or the store is full or unusable."""
         file = os.path.join(self._root, path)
         try:
             if not is_kept(os.stat(file).st_size):
@@ -100,7 +103,9 @@ class History:
         return True
 
     def versions(self, path: str, trusts_time: bool = True) -> list[Version]:
-        """Oldest first. Includes the copies of `path` in deleted folders. See `outside.has_content` for `trusts_time`."""
+        """
+        Returns the versions of `path`, oldest first, including its copies in deleted folders. See `outside.has_content` for `trusts_time`.
+        """
         found = legacy.versions(self._root, path)
         files = {0: os.path.join(self._root, path)}
         with self.store.open() as index:
@@ -119,7 +124,7 @@ class History:
         return sorted(each for each in found if not (each.is_last_save and is_redundant(each)))
 
     def listing(self, path: str) -> list[Version]:
-        """As `versions`, but a file or folder that another program has removed ends with a deletion."""
+        """Returns the versions of `path`, ending with a deletion if another program has removed the file or folder."""
         versions = self.versions(path, trusts_time=False)
         if status_of(os.path.join(self._root, path)):
             return versions
@@ -127,7 +132,7 @@ class History:
         return sorted([*(each for each in versions if each.id not in deleted), *deleted.values()])
 
     def deletions(self, folder: str) -> list[Version]:
-        """The files and folders that were deleted below `folder`, oldest first."""
+        """Returns the files and folders that were deleted below `folder`, oldest first."""
         with self.store.open() as index:
             deletions = [each for each in index.versions.values() if not each.blob]
         return sorted(each for each in deletions + self.deleted_outside(folder) if each.path != folder and is_within(each.path, folder))
@@ -138,7 +143,7 @@ class History:
         return outside.deletions(self._root, top, versions)
 
     def same_as_file(self, path: str, versions: list[Version]) -> set[int]:
-        """The ids of those of a file's versions that have its current content."""
+        """Returns the ids of the versions that have the file's current content."""
         file = os.path.join(self._root, path)
         same: set[int] = set()
         with suppress(FileNotFoundError, NotADirectoryError, PermissionError, DamagedError):
@@ -159,7 +164,7 @@ class History:
             return any(is_within(version.path, path) for version in index.versions.values())
 
     def open(self, version: Version) -> IO[bytes]:
-        """Opens what the store has of a version, for `pieces`. The file stays readable if the version is removed."""
+        """Opens a version's stored file, to be read with `pieces`. The file stays readable if the version is removed."""
         if version.id == legacy.ID:
             return open(legacy.location(os.path.join(self._root, version.path)), "rb")
         with suppress(FileNotFoundError), self.store.open() as index:
@@ -179,7 +184,7 @@ class History:
         return version
 
     def rename(self, old: str, new: str, move: Callable[[], None]) -> None:
-        """Calls `move`, even if the store is unusable."""
+        """Renames a file or folder by calling `move`, and renames its versions. Calls `move` even if the store is unusable."""
         with ExitStack() as stack:
             index, versions = None, []
             try:
@@ -197,13 +202,13 @@ class History:
                     index.record(versions)
 
     def reattach(self, version: Version) -> None:
-        """Returns a deleted file's versions to the file that was restored from one of them."""
+        """Assigns a deleted file's versions to the file that was restored from one of them."""
         with self.store.open() as index:
             versions = [each for each in index.versions.values() if (each.path, each.deletion) == (version.path, version.deletion)]
             index.record([each._replace(deletion=0) for each in versions if each.blob])
 
     def purge(self, top: str, only: int | None = None) -> None:
-        """Removes the versions of `top` and of everything below it, or `only` one. A deletion takes its file's versions along."""
+        """Removes the versions at and below `top`, or `only` one. Purging a deletion also removes the deleted file's versions."""
         if only in (None, *trash.ids_in(self.store.trash.transit.folder)):
             self.deleted.settle().result()
         with self.store.open() as index:
@@ -234,7 +239,7 @@ class History:
             self.store.drop(index, [each for each in index.versions.values() if not each.deletion and is_within(each.path, top)])
 
     def _in_store[T](self, add: Callable[[], T]) -> T:
-        """Creates the store only if `add` finds it missing."""
+        """Calls `add` and returns its result. If the store is missing, creates it and retries."""
         try:
             return add()
         except FileNotFoundError:

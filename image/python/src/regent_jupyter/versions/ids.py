@@ -8,7 +8,7 @@ from .version import now_ms
 
 class Ids:
     def __init__(self, find_last: Callable[[], int]) -> None:
-        """`find_last` reads the highest id of earlier leaders. It runs at the first use, when they have stopped."""
+        """Creates the id generator. `find_last` reads the highest id of earlier leaders at the first use, when they have stopped."""
         self._find_last = find_last
         self._lock = threading.Lock()
         self._last = 0

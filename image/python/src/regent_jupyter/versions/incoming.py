@@ -49,7 +49,7 @@ class Incoming:
         return False
 
     def entries(self) -> list[tuple[int, str]]:
-        """Ids and locations, oldest first."""
+        """Returns the id and location of each entry, oldest first."""
         matches = map(NAME.match, os.listdir(self.folder))
         return sorted((int(match[1]), os.path.join(self.folder, match.string)) for match in matches if match)
 

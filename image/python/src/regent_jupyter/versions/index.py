@@ -40,7 +40,7 @@ class Index:
             self._size = file.tell()
 
     def is_current(self) -> bool:
-        """False after an outage cut a write short, or if the user has removed the store."""
+        """Whether the log has the expected size. It differs after an interrupted write, or if the user has removed the store."""
         status = status_of(self._path)
         return status is not None and status.st_size == self._size
 
@@ -60,7 +60,7 @@ class Index:
         self._apply(put, drop, renaming)
 
     def record(self, put: Sequence[Version] = (), drop: Sequence[int] = ()) -> None:
-        """For a change that has already happened. On a full share it stays in memory until the next compaction."""
+        """Records a change that has already happened. On a full share it stays in memory until the next compaction."""
         with unless_full():
             return self.change(put, drop)
         self._apply(put, drop, None)
@@ -87,7 +87,7 @@ class Index:
 
 
 def read_last_id(path: str) -> int:
-    """Reads only the end of the log, unless a long line is cut short there."""
+    """Returns the highest id in the log, or 0. Reads only the end of the log, unless a long line is cut short there."""
     with suppress(FileNotFoundError), open(path, "rb") as file:
         for start in (max(0, file.seek(0, os.SEEK_END) - TAIL_BYTES), 0):
             file.seek(start)
@@ -97,6 +97,6 @@ def read_last_id(path: str) -> int:
 
 
 def _line(put: Sequence[Version], drop: Sequence[int], renaming: tuple[str, str] | None, last_id: int) -> bytes:
-    """The separator comes first, so that an interrupted append cannot damage the next line."""
+    """Encodes a change as a log line. The separator comes first, so that an interrupted append cannot damage the next line."""
     change = {"put": [version._asdict() for version in put], "drop": drop, "renaming": renaming, "last": last_id}
     return b"\n" + json.dumps(change, separators=(",", ":")).encode()

@@ -11,7 +11,7 @@ _is_interim = ContextVar("is_interim", default=False)
 
 @contextmanager
 def without_versions() -> Generator[None]:
-    """What is saved in this block becomes neither a version nor a first checkpoint. Content of any other origin is still kept."""
+    """Keeps the saves in this block from becoming versions or first checkpoints. Other content that they replace is still kept."""
     token = _is_interim.set(True)
     try:
         yield

@@ -26,7 +26,7 @@ def versions(root: str, path: str) -> list[Version]:
 
 
 def newest_checkpoint(oldest_first: list[Version]) -> Version | None:
-    """The version of a file that NAME stands for. Scripts rely on this id, which Jupyter itself gives to every checkpoint."""
+    """Returns the newest checkpoint, or None. Scripts request it by the id NAME, which Jupyter gives to every checkpoint."""
     if not (checkpoints := list(filter(is_live_checkpoint, oldest_first))):
         return None
     first, last = checkpoints[0], checkpoints[-1]

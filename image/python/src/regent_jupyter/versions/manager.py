@@ -134,7 +134,7 @@ class VersionedContentsManager(AtomicContentsManager):
         raise HTTPError(404, f'"{path.strip("/")}" has no version "{version_id}"')
 
     async def restore_with_pair(self, path: str, version_id: str, target: str) -> str | None:
-        """As `restore_version`, which a subclass may wrap in its locks, and then updates a file that is paired with the replaced one."""
+        """Calls `restore_version`, and then updates the paired Jupytext file, outside any lock that a subclass takes in that method."""
         is_replacing = await self.file_exists(target)
         copy = await self.restore_version(path, version_id, target)
         if is_replacing:
@@ -146,8 +146,8 @@ class VersionedContentsManager(AtomicContentsManager):
 
     async def restore_version(self, path: str, version_id: str, target: str) -> str | None:
         """
-        Writes a version to `target`. Only the file itself is ever replaced, and its content then becomes a version. If the history cannot
-        hold that content, this returns the path of a copy.
+        Writes a version to `target`, which must be a free name or the version's own file. Replaced content becomes a version. If the
+        history cannot hold that content, this returns the path of a copy.
         """
         version, target = await self.find_version(path, version_id), self.history_path(target)
         copy = None
@@ -261,7 +261,7 @@ class VersionedContentsManager(AtomicContentsManager):
         return copy
 
     async def _save_notebook_model(self, model: Model, path: str) -> Model:
-        """Jupyter's own method lists the checkpoints, and would wait for the store."""
+        """Signs and saves a notebook. Jupyter's own method lists the checkpoints, and would wait for the store."""
         path = path.strip("/")
         os_path = self._get_os_path(path)
         self.run_pre_save_hooks(model=model, path=path)
@@ -283,7 +283,7 @@ class VersionedContentsManager(AtomicContentsManager):
         return await self._announce_save(path, self.validate_notebook_model(model, invalid).get("message"))
 
     async def with_room[T](self, target: str, write: Callable[[], Awaitable[T]], size: Callable[[], int | None]) -> T:
-        """On a full share, gives up as much history as the write should need, and then all of it."""
+        """Runs `write`. If the share is full, retries after freeing as much history as the write needs, and then after freeing all."""
         attempts, deadline = [False, True], 0.0
         while True:
             try:
@@ -317,7 +317,7 @@ def _serialized(notebook: Any, invalid: dict[str, Any] | None) -> bytes:
 
 
 def _needed_bytes(model: Model, os_path: str) -> int | None:
-    """For a chunk, what the rest of its upload needs. None if the client does not state the file's `size`."""
+    """Estimates the bytes that a save, or the rest of a chunked upload, needs. Returns None if the upload states no `size`."""
     content = model.get("content")
     if model.get("chunk") not in (None, LAST):
         return max(0, size - Upload(os_path).received_bytes()) if isinstance(size := model.get("size"), int) else None

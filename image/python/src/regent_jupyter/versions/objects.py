@@ -27,7 +27,7 @@ class DamagedError(Exception):
 
 class Objects:
     def __init__(self, repository: str, pause: Callable[[], None]) -> None:
-        """`pause` is called between the steps of a write."""
+        """Uses the repository at this path. `pause` is called between the steps of a write."""
         self._pause = pause
         self._repository = Path(repository)
         self._folder = self._repository / "objects"
@@ -90,7 +90,7 @@ def unpack(file: IO[bytes], blob: str) -> Iterator[bytes]:
 
 
 def name_of_file(path: str) -> str:
-    """The name that a file's content has, or would have, as a blob."""
+    """Returns the blob name for a file's content, without storing it."""
     with open(path, "rb") as file:
         return hashlib.file_digest(file, lambda: hashlib.sha256(_header(os.fstat(file.fileno()).st_size))).hexdigest()
 

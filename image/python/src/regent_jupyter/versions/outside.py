@@ -12,7 +12,7 @@ from .version import Version, is_within
 
 
 def has_content(file: str, version: Version, trusts_time: bool = False) -> bool:
-    """`trusts_time` saves reading a file that has the version's size and modification time."""
+    """Whether the file has the version's content. With `trusts_time`, an equal size and modification time count as proof."""
     try:
         status = os.stat(file)
         if not stat.S_ISREG(status.st_mode) or status.st_size != version.size:
@@ -26,8 +26,8 @@ def has_content(file: str, version: Version, trusts_time: bool = False) -> bool:
 
 def deletions(root: str, top: str, versions: Iterable[Version]) -> list[Version]:
     """
-    The newest version of each missing file at or below `top`, as a deletion. The outermost missing folders are deletions too, with the id
-    of their newest file. None of these is in the index or in the trash.
+    Returns the newest version of each missing file at or below `top`, as a deletion. The outermost missing folders are deletions too, with
+    the id of their newest file. None of these is in the index or in the trash.
     """
 
     @cache

@@ -33,7 +33,7 @@ class Saves:
                 self._changed.notify_all()
 
     def give_way(self) -> None:
-        """Begins a round of background work in the calling thread, and pauses."""
+        """Marks the calling thread as the background thread for one round of work, and waits for the saves to stop."""
         with self._changed:
             self._background, self._deadline = threading.current_thread(), time.monotonic() + MAX_PAUSE_S
         self.pause()
@@ -48,7 +48,7 @@ class Saves:
                 self._changed.wait(left_s)
 
     def hurry(self) -> None:
-        """Ends the pauses of this round, if another thread is about to wait for the background work."""
+        """Lets the background thread finish its round without pauses, because the caller is about to wait for it."""
         with self._changed:
             if threading.current_thread() is not self._background:
                 self._deadline = 0

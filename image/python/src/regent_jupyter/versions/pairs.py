@@ -9,7 +9,10 @@ from regent_jupyter.container.settings import versions_bytes
 
 
 async def update_pair(manager: Any, path: str) -> None:
-    """Saves a restored notebook that is paired, which writes its text file too. That needs the history, to keep the replaced text."""
+    """
+    Saves a restored notebook again, so that Jupytext rewrites its paired text file. Does nothing if the history is disabled, because the
+    replaced text would be lost.
+    """
     if not (path.endswith(".ipynb") and hasattr(manager, "paired_notebooks") and versions_bytes()):
         return
     # Jupytext learns of a pair by reading it, also if it then refuses it.

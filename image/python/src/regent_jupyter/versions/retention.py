@@ -28,12 +28,12 @@ def used_bytes(versions: Iterable[Version]) -> int:
 
 
 def repeats(version: Version, previous: Version | None) -> bool:
-    """Whether `previous` can stand for `version`. A much older one would expire too early."""
+    """Whether `previous` has the same content and is at most a day older. An older duplicate would expire too early."""
     return previous is not None and previous.blob == version.blob and version.at_ms - previous.at_ms <= DAY_MS
 
 
 def select(versions: Iterable[Version], now_ms: int, budget: int) -> set[int]:
-    """The ids of the versions to keep within `budget` bytes."""
+    """Returns the ids of the versions to keep within `budget` bytes."""
     oldest_first = sorted(versions)
     latest = set({(each.path, each.kind, each.is_last_save): each.id for each in oldest_first if each.blob}.values())
     kept: set[int] = set()
@@ -48,7 +48,10 @@ def select(versions: Iterable[Version], now_ms: int, budget: int) -> set[int]:
 
 
 def _thin(oldest_first: list[Version], latest: set[int], now_ms: int) -> list[Version]:
-    """A period keeps its first version, which is the content from before that period's edits."""
+    """
+    Drops expired versions, and thins out older saves to one per hour or day. Each period keeps its first version, which is the content from
+    before that period's edits.
+    """
     times = {version.id: version.at_ms for version in oldest_first}
     periods: set[tuple[str, int, int]] = set()
     kept: list[Version] = []
@@ -67,7 +70,10 @@ def _thin(oldest_first: list[Version], latest: set[int], now_ms: int) -> list[Ve
 
 
 def _by_priority(oldest_first: list[Version], latest: set[int], budget: int) -> list[Version]:
-    """The group that takes the most space loses its oldest version first, so that a flood of one kind cannot displace the others."""
+    """
+    Sorts the versions so that those to keep come first. The group that takes the most space loses its oldest version first, so that a flood
+    of one kind cannot displace the others.
+    """
     newer_bytes: Counter[tuple[str, bool, bool]] = Counter()
     ranks: dict[int, tuple[bool, int, int]] = {}
     last_saves = 0

@@ -168,7 +168,7 @@ def _is_same_line(pair: Pair[Line]) -> bool:
 
 
 def _line_row(pair: Pair[Line]) -> Json:
-    """A side's `pieces` are unchanged and changed text in turn."""
+    """Returns the row for a pair of lines. Each side's `pieces` alternate between unchanged and changed text."""
     is_same = _is_same_line(pair)
     texts = [line.text if line else "" for line in pair]
     texts = [text if len(text) <= MAX_LINE_LENGTH else f"{text[:MAX_LINE_LENGTH]}…" for text in texts]

@@ -61,7 +61,7 @@ class Store:
 
     @contextmanager
     def open(self) -> Generator[Index]:
-        """Locks the index, which then includes every acknowledged save."""
+        """Locks the index, records every acknowledged save in it, and yields it."""
         self.saves.hurry()
         with self._lock:
             if self._index is None or not self._index.is_current():
@@ -74,7 +74,7 @@ class Store:
             yield self._index
 
     def has_checkpoint(self, path: str) -> bool | None:
-        """Answers from memory, without the lock. None until the index is loaded."""
+        """Whether the file has a checkpoint, or None until the index is loaded. Reads only memory, and takes no lock."""
         return self._index and any(each.path == path and is_live_checkpoint(each) for each in list(self._index.versions.values()))
 
     def read_version(self, version_id: int, path: str, kind: Kind, file: str) -> Version:
@@ -87,7 +87,7 @@ class Store:
         return version._replace(blob=blob, stored=stored, access=access.encode())
 
     def drop(self, index: Index, versions: Sequence[Version]) -> list[str]:
-        """Returns the locations in the trash, which the caller removes after it has released the index."""
+        """Removes versions and their unused blobs. Returns the trash locations for the caller to remove after unlocking the index."""
         ids = {version.id for version in versions}
         needed = {version.blob for version in index.versions.values() if version.id not in ids}
         # The content goes first, because the index cannot grow on a full share.
@@ -100,7 +100,10 @@ class Store:
         return [self.trash.location(version.id) for version in versions if not version.blob]
 
     def drop_incoming(self, top: str) -> bool:
-        """Removes what the index could not take on a full share. The caller holds the index. Returns whether there was an entry."""
+        """
+        Removes the pending links and copies at or below `top`, which remain if the share was too full to index them. Returns whether there
+        were any. The caller holds the index.
+        """
         self.copies.forget_latest()
         logs = [each for each in self.copies.close_logs() if any(is_within(copy.path, top) for copy, _ in copies.read(each))]
         for each in logs:
@@ -113,7 +116,7 @@ class Store:
         return bool(entries or logs)
 
     def expire(self) -> bool:
-        """Returns whether it freed any space."""
+        """Removes the versions that have expired or exceed the size limits. Returns whether it freed any space."""
         with self.open() as index:
             count = len(index.versions)
             has_freed = self._release({each for each, (_, at_ms) in self._recorded.items() if abs(now_ms() - at_ms) >= RETAIN_S * 1000})
@@ -130,8 +133,8 @@ class Store:
 
     def make_room(self, target: str, needed: int | None, is_last_attempt: bool) -> bool:
         """
-        Frees space for a write of `needed` bytes, unless even the whole history is too little. A write of unknown size gets only the
-        reserve. Returns whether it freed any.
+        Removes versions to make room for a write of `needed` bytes, unless even removing all would not suffice. For a write of unknown
+        size, it only restores the reserve of free space. Returns whether it freed any space.
         """
         if os.stat(os.path.dirname(os.path.realpath(target))).st_dev != os.stat(FOLDER).st_dev:
             return False
@@ -177,7 +180,10 @@ class Store:
                     index.record([trimmed._replace(path=current.path)])
 
     def measure_trash(self) -> None:
-        """The trash can grow: a process keeps its working folder and its open files when they are deleted."""
+        """
+        Applies the size limits to every deletion, and removes those that are not in the index. The trash can grow: a process keeps its
+        working folder and its open files when they are deleted.
+        """
         with self.open() as index:
             deletions = {each: index.versions.get(each) for each in self.trash.ids()}
         for deletion_id, deletion in deletions.items():
@@ -203,7 +209,7 @@ class Store:
             self.drop(index, [each for each in versions if each.blob and each.blob not in blobs and not self.objects.has(each.blob)])
 
     def age_last_saves(self) -> None:
-        """A last save is kept for as long as its file has it. Then it becomes an ordinary version, which expires."""
+        """Turns each last save whose file has changed or is gone into an ordinary version, which can expire."""
         with self.open() as index:
             versions = list(index.versions.values())
         lost = self._lost(versions)
@@ -211,18 +217,21 @@ class Store:
             _age(index, lost)
 
     def _lost(self, versions: Iterable[Version]) -> list[Version]:
-        """The last saves among these whose file no longer has their content."""
+        """Returns the last saves whose file no longer has their content."""
         saves = (each for each in versions if each.is_last_save and not each.deletion)
         return [each for each in saves if not outside.has_content(os.path.join(self.root, each.path), each, trusts_time=True)]
 
     def _find_last_id(self) -> int:
-        """Takes no lock. An entry leaves `copies` or `incoming` only after the index has it, so this order misses none."""
+        """
+        Returns the highest id in the store, without locking the index. An entry leaves `copies` or `incoming` only after the index has it,
+        so this order misses none.
+        """
         copied = [copies.last_id(each) for each in self.copies.close_logs()]
         linked = [each for each, _ in self.incoming.entries()] if status_of(self.incoming.folder) else []
         return max([*copied, *linked, read_last_id(INDEX)])
 
     def _obtainable_bytes(self) -> int:
-        """The free space if there were no history."""
+        """Returns the space that would be free without the history."""
         with self.open() as index:
             waiting = map(os.lstat, [*self.copies.close_logs(), *(entry for _, entry in self.incoming.entries())])
             used = retention.used_bytes(index.versions.values()) + sum(status.st_size for status in waiting if status.st_nlink == 1)
@@ -300,7 +309,10 @@ class Store:
 
 @contextmanager
 def _unless_unreadable(location: str) -> Generator[None]:
-    """GlusterFS can fail a single file until it is healed, and JupyterLab opens no document while the store fails."""
+    """
+    Logs and suppresses an error that affects only one file. GlusterFS can fail a single file until it is healed, and JupyterLab opens no
+    document while the store fails.
+    """
     try:
         yield
     except OSError as error:
@@ -310,7 +322,7 @@ def _unless_unreadable(location: str) -> Generator[None]:
 
 
 def renamed(index: Index, old: str, new: str) -> list[Version]:
-    """The versions that follow a rename. Those of a deleted file or folder that once had the same name do not."""
+    """Returns the versions at or below `old` with their new paths. Omits those of a deleted file or folder that had the same name."""
 
     def follows(version: Version) -> bool:
         deleted = index.versions.get(version.deletion, version)
@@ -331,7 +343,7 @@ def is_kept(size: int) -> bool:
 
 
 def spare_bytes() -> int:
-    """Negative if less than the reserve is free."""
+    """Returns the share's free space minus the reserve, which may be negative."""
     space = os.statvfs(FOLDER)
     return space.f_bavail * space.f_frsize - min(RESERVE_BYTES, space.f_blocks * space.f_frsize // 20)
 
@@ -342,7 +354,10 @@ def _free_bytes() -> int:
 
 
 def _limit_bytes() -> int:
-    """The daemon of an earlier release installs no setting. The default would then cut down a history that has a larger limit."""
+    """
+    Returns the history's size limit. There is none if the setting is missing, as under a daemon of an earlier release, because the default
+    would shrink a history that has a larger limit.
+    """
     return settings.versions_bytes() if (settings.FOLDER / "versions-size").exists() else sys.maxsize
 
 

@@ -23,7 +23,10 @@ class Transit:
         self.copies: dict[int, TreeCopy] = {}
 
     def prepare(self, deletion_id: int, path: str) -> str:
-        """Returns the name that hides `path`. It is as near to the root as possible, because the folders between may be renamed."""
+        """
+        Creates a hidden folder on the file system of `path`, and returns the name in it to which the caller moves `path`. The folder is as
+        near to the root as possible, because the folders between may be renamed.
+        """
         device = os.lstat(os.path.join(self._root, path)).st_dev
         parents = [os.path.realpath(Path(self._root, each), strict=True) for each in reversed(Path(path).parents)]
         folder = next((each for each in parents if os.stat(each).st_dev == device and os.access(each, os.W_OK)), parents[-1])
@@ -34,7 +37,7 @@ class Transit:
         return f"{hidden}/content"
 
     def location(self, deletion_id: int) -> str | None:
-        """Returns where a deletion is, unless the trash has it."""
+        """Returns the path of a deletion in transit, or None if it is not in transit."""
         with suppress(FileNotFoundError):
             return content if status_of(content := f"{self._hidden(deletion_id)}/content") else None
 

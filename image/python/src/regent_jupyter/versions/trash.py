@@ -46,7 +46,10 @@ class Trash:
         return (location, status) if status else None
 
     def trim(self, deletion: Version, limit: int) -> Version | None:
-        """Frees files of a deleted folder until the rest may be kept. Returns the deletion with its size, or None if it is too large."""
+        """
+        Removes files from a deleted folder until it fits the limits. Returns the deletion with its size, or None for a single file that is
+        too large.
+        """
         location, max_file = self.location(deletion.id), retention.max_file_bytes(limit)
         if deletion.type != "directory":
             size = os.lstat(location).st_size

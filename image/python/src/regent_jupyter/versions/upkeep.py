@@ -24,8 +24,8 @@ def start(store: Store, changed: threading.Event, settle_deletions: Callable[[],
 
 def _prepare_first_save(store: Store) -> None:
     """
-    Finds the last id while the route is still closed. After a failure, the save does so itself. Cached names cannot mislead this,
-    because a replaced index keeps no other name.
+    Loads the highest version id while the route is still closed. If that fails, the first save loads it. A cached lookup cannot return an
+    outdated index, because a replaced index keeps no other link.
     """
     if versions_bytes():
         with suppress(OSError):

@@ -14,8 +14,9 @@ export interface Eligibility {
 const graceMs = 2_000;
 
 /**
- * During a failover all gateways are unready and hold their requests, so the address stays. An unready host that reaches no other gateway
- * gives it up, because the majority on the other side of a partition claims it too.
+ * Decides whether this host may hold the floating address. During a failover all gateways are unready and hold their requests, so the
+ * address stays. An unready host that reaches no other gateway gives it up, because the majority on the other side of a partition claims it
+ * too.
  */
 export function nextEligibility(previous: Eligibility, own: GatewayState, peers: readonly GatewayState[], nowMs: number): Eligibility {
   const isWorse = own === 'down' || (own === 'unready' && (peers.includes('ready') || !peers.includes('unready')));
@@ -24,7 +25,10 @@ export function nextEligibility(previous: Eligibility, own: GatewayState, peers:
   return { isEligible: previous.isEligible && nowMs - worseSinceMs < graceMs, worseSinceMs };
 }
 
-/** All gateways probe the same Jupyter. A ready peer may only mean that a stall has just ended, so the own gateway is probed again. */
+/**
+ * Probes the peers if this host's gateway is unready, and returns all states. All gateways probe the same Jupyter. A ready peer may only
+ * mean that a stall has just ended, so the own gateway is probed again.
+ */
 export async function compareWithPeers(
   own: GatewayState,
   probeOwn: () => Promise<GatewayState>,

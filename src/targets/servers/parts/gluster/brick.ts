@@ -15,9 +15,9 @@ import { succeeds } from '../../../../util/attempt.ts';
 export const brickId = ({ seat }: Host): string => `${volume}-client-${Number(seat) - 1}`;
 
 /**
- * GlusterFS heals only what a brick missed while it was offline. A change that a brick acknowledged and then lost with its page cache would
- * stay stale there for good, and `fsync` on a folder does nothing. The `S` attribute, which new files inherit, makes every change durable
- * before it is acknowledged.
+ * Makes the brick's writes synchronous. GlusterFS heals only what a brick missed while it was offline. A change that a brick acknowledged
+ * and then lost with its page cache would stay stale there for good, and `fsync` on a folder does nothing. The `S` attribute, which new
+ * files inherit, makes every change durable before it is acknowledged.
  */
 export async function makeBrickSynchronous({ paths, run, report }: HookContext): Promise<void> {
   const { brick } = glusterLayout(paths);
@@ -51,7 +51,7 @@ export async function isBrickOnline({ host, paths }: Placement): Promise<boolean
 
 const offline = ({ paths }: Placement): string => `the GlusterFS brick is offline; see the logs in ${glusterLayout(paths).data}/logs`;
 
-/** `null` if the brick is online, and the other bricks have all of its changes. */
+/** Describes the brick's problem; `null` if it is online, and the other bricks have all of its changes. */
 export async function brickProblem(context: HookContext): Promise<Obstacle | null> {
   if (!(await isBrickOnline(context))) return offline(context);
   const { brick, cli } = glusterLayout(context.paths);

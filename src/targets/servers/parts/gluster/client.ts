@@ -17,14 +17,14 @@ import { readConnections, underReplicatedFiles } from './open-files.ts';
 /** A client that is connected to a volfile server follows a change within this time. */
 const followMs = 15_000;
 
-/** A control host prefers itself. */
+/** Returns the addresses from which a client fetches its volfile. A control host prefers itself. */
 export const volfileServers = (placement: Placement): readonly string[] =>
   nearestControlHosts(placement).map(({ meshAddress }) => meshAddress);
 
 const readConnection = ({ paths, run }: HookContext, host: Host, file: string): Promise<string> =>
   run('cat', [join(glusterLayout(paths).share, '.meta/graphs/active', brickId(host), file)], { timeoutMs: 15_000 });
 
-/** Requires a connection to every brick, because a client that lacks one loses its quorum when another stops. */
+/** Reports a brick to which the client is not connected, or returns `null`. Such a client loses its quorum when another brick stops. */
 export async function clientProblem(context: HookContext): Promise<string | null> {
   for (const host of controlHosts(context.deployment))
     if (!/^connected = 1$/m.test(await readConnection(context, host, 'private')))

@@ -61,8 +61,8 @@ function isSkipped(connections: readonly Connection[], brick: number): boolean {
 }
 
 /**
- * Resolves to `null` if no writer skips one of these bricks. Otherwise it resolves to some of the files that are open for writing, because
- * the client does not name the affected ones. Rejects if the client's state is unknown.
+ * Checks for writes that miss a brick. Resolves to `null` if no writer skips one of these bricks. Otherwise it resolves to some of the
+ * files that are open for writing, because the client does not name the affected ones. Rejects if the client's state is unknown.
  */
 export async function underReplicatedFiles(run: Run, share: string, bricks = [0, 1, 2]): Promise<readonly string[] | null> {
   const connected = (await readConnections(run, share)).filter(({ isConnected }) => isConnected);

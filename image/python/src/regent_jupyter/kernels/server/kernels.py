@@ -61,7 +61,7 @@ class Restarter(AsyncIOLoopKernelRestarter):
                 self.start()
 
     def replace_lost_kernel(self) -> None:
-        """Only a loss that follows a failed restart waits for the schedule."""
+        """Polls a lost kernel at once, so that it restarts. After a failed restart, this is left to the next scheduled poll."""
         manager: Any = self.kernel_manager
         if not manager.turn.locked() and manager.ready.done() and not manager.ready.exception():
             spawn(self.poll())
@@ -79,7 +79,7 @@ class KernelManager(ServerKernelManager):
 
     @override
     def client(self, **kwargs: Any) -> RelayedClient:
-        """Each client has a session of its own. Clones of one session would repeat message ids, by which replies are routed."""
+        """Creates a client with its own session. Clones of one session would repeat message ids, by which replies are routed."""
         return RelayedClient(**{"parent": self, **kwargs})
 
     def adopt(self, record: Json) -> None:
@@ -179,4 +179,4 @@ class KernelsManager(AsyncMappingKernelManager):
 
     @override
     async def shutdown_all(self, now: bool = False) -> None:  # pyright: ignore[reportIncompatibleVariableOverride]
-        """Called when the server stops, which kernels outlive."""
+        """Does nothing, because kernels outlive the server."""

@@ -19,7 +19,7 @@ RETRY_S = 1
 
 
 def kernel_record(kernel_id: str, name: str, cwd: str, env: dict[str, str], sessions: list[list[Any]]) -> Json:
-    """A session is its id, path, name and type. `env` has only what differs from the server's environment."""
+    """Builds a kernel's record. A session is its id, path, name and type. `env` has only what differs from the server's environment."""
     return {"id": kernel_id, "kind": "kernel", "name": name, "cwd": cwd, "env": env, "sessions": sessions, "host": None}
 
 
@@ -93,7 +93,7 @@ class OpenList:
         self._task: asyncio.Task[None] | None = None
 
     def update(self) -> asyncio.Task[None]:
-        """The task ends when the file is current."""
+        """Starts to update the file, and returns a task that ends when it is current."""
         if self._task is None or self._task.done():
             self._task = spawn(self._catch_up())
         return self._task

@@ -18,7 +18,7 @@ LOST = -signal.SIGKILL
 
 
 def additions(env: dict[str, str]) -> dict[str, str]:
-    """The supervisor has the rest of the environment, as it applies to its own container."""
+    """Returns the variables that differ from the server's environment. The supervisor supplies the rest for its own container."""
     return {name: value for name, value in env.items() if os.environ.get(name) != value}
 
 

@@ -24,7 +24,7 @@ class SessionsManager(SessionManager):
     async def start_kernel_for_session(
         self, session_id: str, path: str | None, name: Any, type: str | None, kernel_name: Any, kernel_id: str | None = None
     ) -> str:
-        """The kernel has its session from the start, in case this server does not live to save it."""
+        """Starts a kernel that already has its session, in case this server dies before it saves the session."""
         return await self.kernel_manager.start_kernel(
             path=await ensure_async(self.contents_manager.get_kernel_path(path=path)),
             kernel_name=kernel_name,

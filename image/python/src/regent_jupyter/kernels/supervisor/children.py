@@ -74,7 +74,7 @@ def environment(additions: dict[str, str]) -> dict[str, str]:
 
 
 def existing_folder(path: str) -> str:
-    """A folder may be deleted before its kernel restarts."""
+    """Returns the folder, or its nearest existing parent. A folder may be deleted before its kernel restarts."""
     while not os.path.isdir(path) and path != os.path.dirname(path):
         path = os.path.dirname(path)
     return path

@@ -44,7 +44,7 @@ def on_share[T](work: Callable[..., T], *arguments: Any) -> Awaitable[T]:
 
 
 def _kill_orphans(key: str) -> None:
-    """The processes that a killed runner leaves are adopted by the supervisor."""
+    """Kills the processes that a killed runner has left, which the supervisor has adopted."""
     for process in psutil.Process().children(recursive=True):
         with suppress(psutil.Error):
             if process.environ().get(KEY_VARIABLE) == key:
@@ -86,7 +86,7 @@ class JobRuns:
         self.active: dict[str, Run] = {}
 
     def start(self, order: Json) -> None:
-        """Does nothing if the key has been seen, even if only by `report`."""
+        """Starts a run, unless its key has been seen before, even if only by `report`."""
         key = order["key"]
         if key not in self._runs:
             self.active[key] = run = Run(order)
@@ -96,7 +96,10 @@ class JobRuns:
                 self._guard = spawn(self._guard_memory())
 
     async def report(self, keys: list[str], cancelled: list[str]) -> Json:
-        """Settles the keys that are unknown here. The daemon asks for another container's run only once that container is fenced."""
+        """
+        Cancels the `cancelled` runs, and returns the status of each run in `keys`, including those that did not start here. The daemon asks
+        for another container's run only once that container is fenced.
+        """
         for key in keys:
             if key not in self._runs:
                 run = Run(None)

@@ -42,7 +42,7 @@ def _object(part: bytes) -> Json:
 
 @contextmanager
 def _tracking_widgets() -> Generator[None]:
-    """A widget's state is arbitrary data. A failure to follow it must not stop the kernel's messages."""
+    """Logs and suppresses errors in tracking a widget. Its state is arbitrary data, and must not stop the kernel's messages."""
     try:
         yield
     except Exception:
@@ -123,7 +123,7 @@ class Kernel(Hosted):
             self.journal.on_input_reply(parts)
 
     def leave_runs_to_pages(self) -> None:
-        """After a shutdown by the user, a page that is open decides whether its results are saved."""
+        """After a shutdown by the user, forgets the runs that an open page shows. That page decides whether they are saved."""
         if self._is_exit_requested:
             self.journal.forget([run.id for run in self.journal.runs.by_id.values() if run.is_attended])
 
@@ -160,20 +160,20 @@ class Kernel(Hosted):
         self.publish(Entry(channel, [*message(kind, content, self._session, parent), *buffers], owner))
 
     def update_display(self, content: Json, parent: bytes) -> None:
-        """Other clients than Regent's page would draw the widget again."""
+        """Sends a display update to Regent's pages and the journal. Other clients would draw the widget again."""
         parts = message("update_display_data", content, self._session, parent)
         for owner in {client.owner for client in self._present_clients() if client.takes_widget_text}:
             self.publish(Entry("iopub", parts, owner))
         self.journal.on_message("update_display_data", "", parts)
 
     def control(self, parts: list[bytes]) -> None:
-        """A request of Jupyter itself. It is meant for the present process, so it is never held."""
+        """Sends Jupyter's own request on the control channel. It is meant for the present process, so it is never held."""
         self._is_exit_requested |= _object(parts[0]).get("msg_type") == "shutdown_request"
         if self._channels:
             self._channels.send("control", parts)
 
     async def request(self, kind: str, content: Json) -> Json:
-        """Returns the content of the reply. Clients see nothing of this request."""
+        """Sends a shell request to the kernel, and returns the content of the reply. Clients see nothing of this request."""
         if not self._channels:
             raise ConnectionError("the kernel has exited")
         message_id = uuid.uuid4().hex
@@ -245,7 +245,7 @@ class Kernel(Hosted):
         self.journal.on_message(kind, str(_object(parent).get("msg_id")), parts)
 
     async def _shake_hands(self) -> None:
-        """Output is lost until the subscription has reached the kernel, so inputs wait until a broadcast has arrived."""
+        """Waits for the kernel's first broadcast, and then sends the held inputs. Output from before that broadcast can be lost."""
         while True:
             await self.request("kernel_info_request", {})
             if self._has_iopub:
@@ -305,7 +305,10 @@ class Kernel(Hosted):
         return Entry("iopub", message("status", {"execution_state": state}, self._session), is_essential=True)
 
     def _notice(self, dropped: Entry) -> Entry | None:
-        """One per cell. A reply that is too large to keep is replaced by an error, because the page waits for it."""
+        """
+        Returns the notice that replaces a dropped message, one per cell. A reply that is too large to keep is replaced by an error, because
+        the page waits for it.
+        """
         if dropped.owner is not None and dropped.channel == "iopub":
             return None
         if dropped.owner is not None:

@@ -77,7 +77,10 @@ class Launcher:
         spawn(self._keep_spare())
 
     def wish_for_spare(self, change: int) -> None:
-        """A spare is kept while this container's Jupyter runs, so `--standby cold` saves its memory too."""
+        """
+        Adjusts the number of requests for a spare kernel. A spare is kept while this container's Jupyter runs, so `--standby cold` saves
+        its memory too.
+        """
         self._wishes += change
         if change > 0:
             self._check_now.set()
@@ -108,7 +111,7 @@ class Launcher:
         return child
 
     def _take_spare(self, version: Version | None) -> Spare | None:
-        """One that is out of date is killed."""
+        """Takes the spare kernel, if there is one. Kills it and returns None if it is out of date."""
         spare, self._spare = self._spare, None
         if spare and (spare.child.exited.done() or (spare.environment, spare.packages_version) != (_kernel_environment({}), version)):
             spare.child.signal(signal.SIGKILL)

@@ -15,7 +15,10 @@ from . import jupytext, resource_usage
 
 
 def _keep_working_directory_in_nbdime(_app: ServerApp) -> None:
-    """Its diff with git leaves Jupyter in the repository. Once that is deleted or the share is remounted, no kernel could start."""
+    """
+    Makes nbdime restore the working directory after a git diff. Otherwise Jupyter stays in the repository, and no kernel can start once
+    that is deleted or the share is remounted.
+    """
     if module := sys.modules.get("nbdime.gitfiles"):
         replace(module, "pushd", contextlib.chdir)
 
@@ -24,7 +27,7 @@ _ADAPTERS = {"nbdime": _keep_working_directory_in_nbdime, "jupytext": jupytext.i
 
 
 def install(app: ServerApp) -> None:
-    """Call this after the server extensions are loaded. It imports none of them."""
+    """Adapts third-party server extensions, without importing any. Call this after they are loaded."""
     for package, adapt in _ADAPTERS.items():
         try:
             adapt(app)
