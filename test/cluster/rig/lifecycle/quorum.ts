@@ -32,6 +32,8 @@ export function quorumTests(): void {
         const { header } = JSON.parse(await asRoot('etcdctl get missed/0 -w json', idOf(leader)));
         await succeeds(docker('kill', ...killed));
         // A killed container's sockets retransmit until its network is removed.
+        for (const dead of [leader, follower])
+          await eventually('the network is removed', async () => ((await docker('inspect', idOf(dead))).exitCode === 0 ? null : true));
         const decided = await eventually('the daemon has decided', async () => {
           const status = await readStatusOf(name);
           const isLost = !status.containers.some((container) => killed.includes(container.containerId ?? ''));
