@@ -3,7 +3,7 @@ import { test, type TestFn, type TestOptions } from 'node:test';
 
 export const isFullRun = process.env['REGENT_TEST_FULL'] === '1';
 
-/** A test of the full run. No other test may depend on its effects. */
-export function slowTest(name: string, ...rest: [TestFn] | [TestOptions, TestFn]): void {
-  if (isFullRun) test(name, rest.length === 2 ? rest[0] : {}, rest.length === 2 ? rest[1] : rest[0]);
-}
+type DeclareTest = (name: string, ...rest: [TestFn] | [TestOptions, TestFn]) => unknown;
+
+/** Declares a test of the full run. No other test may depend on its effects. A wrapper would be reported as the place of each failure. */
+export const slowTest: DeclareTest = isFullRun ? (test as DeclareTest) : () => {};
