@@ -65,8 +65,12 @@ export class FileWorkload implements Workload {
     ]);
   }
 
-  async stop(): Promise<WorkloadResult> {
+  endLoad(): void {
     this.#isStopped = true;
+  }
+
+  async stop(): Promise<WorkloadResult> {
+    this.endLoad();
     await this.#loops;
     const failures = await this.#finalPass();
     const changes = this.#directories.flatMap((directory) => directory.changes);

@@ -29,6 +29,8 @@ const otherFaults = [...named('move-leader', 'kill-daemon', 'kill-agent', 'kill-
 const maxPauseMs = 6_000;
 const effectTimeoutMs = 15_000;
 const repairTimeoutMs = 180_000;
+/** The workloads end after this much of the final wait. They can saturate a small machine, where C7's requests would then time out. */
+const loadedRepairMs = 30_000;
 const pollIntervalMs = 500;
 
 export interface MixResult {
@@ -90,9 +92,11 @@ export async function runMix(
     }
     const lastMs = performance.now();
     const failed = (await Promise.all(recoveries)).flat();
+    const loadEndsMs = performance.now() + loadedRepairMs;
     let last: readonly string[] = [];
     const isRepaired = await waitUntil(
       async () => {
+        if (performance.now() > loadEndsMs) for (const workload of workloads) workload.endLoad();
         last = await checkConditions(cluster).then(failuresOf, (error: unknown) => [String(error)]);
         return last.length === 0;
       },

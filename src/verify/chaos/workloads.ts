@@ -14,6 +14,8 @@ export interface WorkloadResult {
 }
 
 export interface Workload {
+  /** Starts no further operation, and leaves the data for `stop` to check. */
+  readonly endLoad: () => void;
   /** Stops the workload and checks its data. Call this once the cluster is healthy again. */
   readonly stop: (containers: readonly ObservedContainer[]) => Promise<WorkloadResult>;
 }
@@ -71,6 +73,7 @@ export function etcdWorkload({ cluster, containers, random }: WorkloadContext): 
 
   const clients = Promise.all(Array.from({ length: etcdClients }, (_, number) => client(number)));
   return {
+    endLoad: () => void (isStopped = true),
     async stop() {
       isStopped = true;
       await clients;
@@ -115,6 +118,7 @@ export function jupyterWorkload({ cluster }: WorkloadContext): Workload {
 
   const saving = save();
   return {
+    endLoad: () => void (isStopped = true),
     async stop(containers) {
       isStopped = true;
       await saving;
@@ -155,6 +159,7 @@ export function shareWorkload({ cluster, containers, random }: WorkloadContext):
 
   const writing = write();
   return {
+    endLoad: () => void (isStopped = true),
     async stop(now) {
       isStopped = true;
       await writing;
