@@ -1,7 +1,7 @@
 /** An HTTP client for the gateway, for programs on this machine. */
 import { readFileSync } from 'node:fs';
 import { Agent as SocketAgent } from 'node:https';
-import { Agent, fetch, type RequestInit, type Response } from 'undici';
+import { Agent, fetch, request, type RequestInit, type Response } from 'undici';
 
 export class GatewayClient {
   /** Jupyter's URL, without a trailing slash. */
@@ -33,6 +33,13 @@ export class GatewayClient {
     return fetch(path.startsWith('/.regent/') ? new URL(path, this.url) : `${this.url}${path}`, { ...init, dispatcher: this.#agent });
   }
 
+  /** Returns the status of a GET request to Jupyter. It takes less CPU time than `ask`, which creates web streams. */
+  async statusOf(path: string, signal: AbortSignal): Promise<number> {
+    const { statusCode, body } = await request(`${this.url}${path}`, { signal, dispatcher: this.#agent });
+    await body.dump();
+    return statusCode;
+  }
+
   /** Aborts the requests in flight. */
   close(): Promise<void> {
     return this.#agent.destroy();
@@ -57,11 +64,8 @@ export function startGatewayProbe(outside: GatewayClient, onResult: (failure: st
   let isStopped = false;
   const probe = async (): Promise<void> => {
     const failure = await outside
-      .ask(probePath, { signal: AbortSignal.timeout(probeTimeoutMs) })
-      .then(async (response) => {
-        await response.body?.cancel();
-        return response.ok ? null : `it answers ${response.status}`;
-      })
+      .statusOf(probePath, AbortSignal.timeout(probeTimeoutMs))
+      .then((status) => (status < 300 ? null : `it answers ${status}`))
       .catch((error: unknown) =>
         error instanceof Error && error.name === 'TimeoutError' ? `no answer within ${probeTimeoutMs / 1_000} s` : reasonOf(error),
       );
