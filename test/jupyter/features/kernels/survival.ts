@@ -225,8 +225,8 @@ except OSError as error:
     await fleet.api('PUT', 'contents/old', { type: 'directory' });
     const [session, kernel] = ['11111111-1111-4111-8111-111111111111', '22222222-2222-4222-8222-222222222222'];
     const earlier = { sessions: [[session, 'old/a.ipynb', 'a.ipynb', 'notebook', kernel, 'python3']], terminals: ['7'] };
-    writeFileSync(join(fleet.share, '.jupyter/open.json'), JSON.stringify(earlier));
-    await fleet.move(fleet.follower);
+    // A running Jupyter could replace the list.
+    await fleet.move(fleet.follower, 'end', () => writeFileSync(join(fleet.share, '.jupyter/open.json'), JSON.stringify(earlier)));
     assert.equal((await fleet.api<{ kernel: { id: string } }>('GET', `sessions/${session}`)).kernel.id, kernel);
     const printed = await runCell(
       `ws://${fleet.host}/api/kernels/${kernel}/channels?token=${token}`,
