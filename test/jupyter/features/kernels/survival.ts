@@ -1,7 +1,7 @@
 /** What kernels and terminals survive, and when they start again elsewhere. */
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
-import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { closeSync, existsSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { WebSocket } from 'ws';
@@ -208,7 +208,13 @@ except OSError as error:
       await survivor.connect();
       assert.equal(await survivor.run('print(6 * 7)'), '42');
     } finally {
-      writeFileSync(list, JSON.stringify({ sessions: [[session, 'b.ipynb', 'b.ipynb', 'notebook', kernel, 'python3']], terminals: ['8'] }));
+      const text = JSON.stringify({ sessions: [[session, 'b.ipynb', 'b.ipynb', 'notebook', kernel, 'python3']], terminals: ['8'] });
+      const pipe = openSync(list, 'w');
+      // Jupyter reads the list again before it updates it, and would block on the pipe.
+      rmSync(list);
+      writeFileSync(list, text);
+      writeFileSync(pipe, text);
+      closeSync(pipe);
     }
     const [lost, sessions, terminal] = await answers;
     assert.deepEqual([lost.id, sessions.some(({ id }) => id === session), terminal.name], [kernel, true, '8']);
