@@ -55,3 +55,10 @@ export async function inParallel<T, R>(items: readonly T[], work: (item: T) => P
   await Promise.allSettled(results);
   return Promise.all(results);
 }
+
+/** Like `inParallel`, but finishes each item before it begins the next, and stops at the first failure. */
+export async function inSequence<T, R>(items: readonly T[], work: (item: T) => Promise<R>): Promise<R[]> {
+  const results: R[] = [];
+  for (const item of items) results.push(await work(item));
+  return results;
+}

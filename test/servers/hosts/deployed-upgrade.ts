@@ -75,7 +75,10 @@ export async function checkUpgrade(
     assert.match(notes.join('\n'), /egress stays proxy-only/);
   });
   t.diagnostic(describeExperience(experience));
-  assert.deepEqual(experience.failures, []);
+  // A move of the floating address closes all connections, so it is the most likely cause of a failure.
+  const units = ['keepalived', 'gateway-check'].map((unit) => `--unit=${unitName(cluster.name, unit)}`).join(' ');
+  const moves = await site.onAll(`journalctl --utc ${units} | sed -n '/not eligible/p; /MASTER STATE/p'`);
+  assert.deepEqual(experience.failures, [], [...experience.failures, ...moves].join('\n'));
 
   await assertDataKept(cluster, client, kernelId, release);
   await client.stopKernel(kernelId);

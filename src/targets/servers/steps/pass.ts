@@ -4,7 +4,7 @@ import { errorMessageOf } from '../../../domain/errors.ts';
 import { controlHosts, type Host } from '../deployment.ts';
 import type { ApplyMode } from '../host/deployer.ts';
 import type { Hook } from '../part.ts';
-import { inParallel } from '../server.ts';
+import { inParallel, inSequence } from '../server.ts';
 import { loadBackup } from './restore.ts';
 import type { Session } from './session.ts';
 
@@ -12,6 +12,10 @@ const partsOf = ({ environment }: Session, part: string | null): readonly string
   part === null ? environment.parts.map(({ name }) => name) : [part];
 
 const isChangingMembers = ({ record }: Session): boolean => record.joining.length + record.deployment.departed.length > 0;
+
+/** Whether a running cluster gets another version or node image. */
+const isUpgrading = ({ record: { state, deployment, settled } }: Session): boolean =>
+  state === 'running' && (deployment.version !== settled?.deployment.version || deployment.image.tag !== settled.deployment.image.tag);
 
 /** Does everything that interrupts no service. Returns the indexes of the hosts that still need a restart, unhealthy ones first. */
 export async function startPass(session: Session, part: string | null): Promise<readonly number[]> {
@@ -29,7 +33,9 @@ async function startPart(session: Session, part: string): Promise<readonly Host[
     if (mode === 'restart') await inParallel(session.established, (host) => apply(session, host, part, mode));
     await runHook(session, part, 'changeMembers');
   }
-  return (await inParallel(session.hosts, async (host) => ((await apply(session, host, part, mode)) ? [] : [host]))).flat();
+  // Loading an image or a new program slows a host, so the other hosts must stay responsive meanwhile.
+  const onEach = isUpgrading(session) && !isChangingMembers(session) ? inSequence : inParallel;
+  return (await onEach(session.hosts, async (host) => ((await apply(session, host, part, mode)) ? [] : [host]))).flat();
 }
 
 /** Waits until the cluster can do without the host. */

@@ -1,11 +1,11 @@
-/** Gives every host its packages and artifacts. Nothing here affects a running service. */
+/** Gives every host its packages and artifacts. Nothing here restarts a running service. */
 import { hasCode } from '../../../api/errors.ts';
 import { MachineError, errorMessageOf } from '../../../domain/errors.ts';
 import { imageArtifactPath, imageOnHosts } from '../artifact-paths.ts';
 import type { Package } from '../part.ts';
 import { deploymentAt } from '../plan/plan.ts';
 import type { Target } from '../plan/target.ts';
-import { inParallel, type Artifact, type Server } from '../server.ts';
+import { inParallel, inSequence, type Artifact, type Server } from '../server.ts';
 import type { Session } from './session.ts';
 
 const buildTools: readonly Package[] = [
@@ -31,7 +31,9 @@ export async function transfer(artifact: Artifact, server: Server, holder?: Serv
 export async function supply(session: Session): Promise<void> {
   const { supplies } = session.plan;
   const { onDetail } = session.environment;
-  await inParallel(supplies, async ({ server, facts, packages, program }) => {
+  // Large writes to all disks at once would delay a majority of each etcd, which costs leases and causes elections.
+  const onEach = session.record.state === 'running' ? inSequence : inParallel;
+  await onEach(supplies, async ({ server, facts, packages, program }) => {
     if (packages.length > 0 || facts.hasUnfinishedPackages) {
       onDetail(`${server.label}: installing ${packages.join(' ')}`);
       await server.installPackages(packages);
@@ -45,7 +47,7 @@ export async function supply(session: Session): Promise<void> {
   const builder = session.plan.fleet.listed[0]?.server;
   const built = unbuilt.length === 0 || builder === undefined ? undefined : await build(session, builder, unbuilt);
 
-  await inParallel(supplies, async ({ server, facts, artifacts, engines }) => {
+  await onEach(supplies, async ({ server, facts, artifacts, engines }) => {
     for (const artifact of artifacts) {
       onDetail(`${server.label}: uploading ${artifact.path}`);
       const result = built?.get(artifact);

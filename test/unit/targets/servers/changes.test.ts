@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { chmodSync, existsSync, mkdirSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { setImmediate } from 'node:timers/promises';
 import { deployedSite, SimulatedSite } from './simulated-site.ts';
 
 const all = [1, 2, 3];
@@ -54,6 +55,29 @@ test('an upgrade finishes one host before it begins the next, and uploads only t
     all.map((number) => `${number} upload versions/2`),
   );
 });
+
+for (const [what, isRunning, change, expected] of [
+  ['a first deploy loads all hosts at once', false, {}, 3],
+  ['an upgrade that adds a part loads one host at a time', true, { version: '2' }, 1],
+  ['a new image loads one host at a time', true, { image: { tag: 'second', archive: '' } }, 1],
+] as const)
+  test(what, async (t) => {
+    using site = isRunning ? await deployedSite() : new SimulatedSite();
+    const peak = { upload: 0, prepare: 0 };
+    let busy = 0;
+    const work = async (kind: keyof typeof peak) => {
+      peak[kind] = Math.max(peak[kind], ++busy);
+      await setImmediate();
+      busy -= 1;
+    };
+    site.parts.push({ name: 'image', runsOn: () => true, resources: () => ({}), prepare: () => work('prepare') });
+    for (const server of all.map((number) => site.server(number))) {
+      const connect = server.connect.bind(server);
+      t.mock.method(server, 'connect', () => ({ ...connect(), upload: () => work('upload') }));
+    }
+    await site.deploy(all, change);
+    assert.deepEqual(peak, { upload: expected, prepare: expected });
+  });
 
 test('a setting that breaks a service stops at the first host, and can be corrected', async () => {
   using site = await deployedSite();

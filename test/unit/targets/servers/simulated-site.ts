@@ -44,7 +44,7 @@ export class SimulatedSite implements Disposable {
   members: readonly number[] = [];
   readonly drained = new Set<string>();
   readonly containerSettings: Record<string, string | undefined> = {};
-  readonly parts: readonly Part[] = [this.#network(), this.#store()];
+  readonly parts: Part[] = [this.#network(), this.#store()];
   readonly #servers = new Map<number, SimulatedServer>();
   /** In memory, because every write is synced. */
   readonly #root = mkdtempSync(join(existsSync('/dev/shm') ? '/dev/shm' : tmpdir(), 'regent-site-'));
