@@ -17,7 +17,7 @@ import { createServer as createSecureServer, type Server as SecureServer } from 
 import { Transform, type Duplex } from 'node:stream';
 import type { JupyterRoute, OpenRoute as Target } from '../domain/jupyter/jupyter-route.ts';
 import { isProofFor } from '../domain/jupyter/lease-proof.ts';
-import { readinessPath, unready, type Readiness } from '../domain/monitoring/readiness.ts';
+import { gatewayReadinessPath, readinessPath, unready } from '../domain/monitoring/readiness.ts';
 import type { TlsFiles, TlsPair } from '../util/tls-files.ts';
 import { crossOriginMessage, headersToBrowser, isForeign, isHandshake, isLogin, loginHeaders, withoutToken } from './browsers.ts';
 import { Connections, isBufferFull, type ConnectionLimits } from './connections.ts';
@@ -38,7 +38,7 @@ import {
 } from './headers.ts';
 import { requestLeaseProof } from './lease-proof.ts';
 import type { Gate } from './logins/gate.ts';
-import { createReadinessProbe } from './readiness.ts';
+import { createReadinessProbe, type ReadinessProbe } from './readiness.ts';
 
 export interface ProxyOptions {
   readonly waitMs: number;
@@ -66,7 +66,7 @@ const repeatable = new Set(['GET', 'HEAD', 'OPTIONS']);
 
 export class Proxy {
   readonly server: Server | SecureServer;
-  readonly readiness: () => Promise<Readiness>;
+  readonly readiness: ReadinessProbe;
   /** Completed responses by status class. */
   readonly responses: Record<string, number> = { '2xx': 0, '3xx': 0, '4xx': 0, '5xx': 0 };
   readonly #options: ProxyOptions;
@@ -79,7 +79,7 @@ export class Proxy {
   constructor(options: ProxyOptions) {
     this.#options = options;
     const probe = createReadinessProbe(options.route, () => options.tls?.expiresMs);
-    this.readiness = async () => (options.gate?.hasAccounts === false ? unready('no_accounts') : probe());
+    this.readiness = async (scope) => (options.gate?.hasAccounts === false ? unready('no_accounts') : probe(scope));
     this.#connections = new Connections({ ...options.connections, isExempt: options.isTrustedProxy });
     const serverOptions: ServerOptions = {
       maxHeaderSize: maxHeadBytes,
@@ -186,7 +186,7 @@ export class Proxy {
       return;
     }
     if (incoming.url?.split('?', 1)[0] === readinessPath) {
-      const readiness = await this.readiness();
+      const readiness = await this.readiness(incoming.url === gatewayReadinessPath ? 'gateway' : 'cluster');
       outgoing.writeHead(readiness.ready ? 200 : 503, { 'content-type': 'application/json', 'cache-control': 'no-store' });
       outgoing.end(JSON.stringify(readiness));
       return;

@@ -1,6 +1,5 @@
 /** Probes GlusterFS bricks directly, because `gluster volume status` blocks while a peer is unreachable. */
 import { globSync, readFileSync } from 'node:fs';
-import { connect } from 'node:net';
 import { join } from 'node:path';
 
 export const volume = 'share';
@@ -20,21 +19,6 @@ export function brickProcess(runFolder: string, brick: string): { readonly pid: 
     }
   }
   return undefined;
-}
-
-/** Whether a TCP connection to that address succeeds in time. */
-export function accepts(address: string, port: number, timeoutMs = 1_000): Promise<boolean> {
-  return new Promise((resolve) => {
-    const socket = connect({ host: address, port, timeout: timeoutMs });
-    const end = (answer: boolean) => (): void => {
-      socket.destroy();
-      resolve(answer);
-    };
-    socket.once('connect', end(true));
-    // After this process was busy, timers fire before pending I/O events, so let a completed connection be reported first.
-    socket.once('timeout', () => setImmediate(end(false)));
-    socket.once('error', end(false));
-  });
 }
 
 /** Counts the online bricks in the output of `gluster volume status --xml`, which also lists self-heal daemons as nodes. */

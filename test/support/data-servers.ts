@@ -2,7 +2,7 @@
 import { spawn } from 'node:child_process';
 import { globSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { accepts } from '../../src/provision/bricks.ts';
+import { accepts } from '../../src/util/accepts.ts';
 import { cacheDirectory } from '../../src/provision/image/image.ts';
 import { fetchWheels } from '../../src/provision/image/wheels.ts';
 import { command, exitOf } from '../../src/util/process.ts';

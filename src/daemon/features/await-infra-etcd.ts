@@ -1,5 +1,5 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import { accepts } from '../../provision/bricks.ts';
+import { accepts } from '../../util/accepts.ts';
 
 const retryMs = 250;
 

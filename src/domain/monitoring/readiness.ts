@@ -3,6 +3,12 @@
 /** Served by the gateway, which probes the same path of the routed Jupyter. */
 export const readinessPath = '/.regent/ready';
 
+/**
+ * Checks only what can differ between gateways: Jupyter must accept a connection, but need not answer. A gateway of 0.5.0 or earlier
+ * ignores the query, and makes the full check.
+ */
+export const gatewayReadinessPath = `${readinessPath}?scope=gateway`;
+
 /** How long the gateway waits for Jupyter. */
 export const readinessTimeoutMs = 3_000;
 

@@ -5,7 +5,7 @@ import { createServer } from 'node:net';
 import { programEnvironment } from '../../util/program-environment.ts';
 import { isWorking, pollWhileProgressing } from '../../util/progress-wait.ts';
 import type { LocalAgent, LocalCluster } from './description.ts';
-import { accepts } from '../../provision/bricks.ts';
+import { accepts } from '../../util/accepts.ts';
 
 export const etcdPort = 2379;
 const probeMs = 1_500;

@@ -3,7 +3,8 @@ import { existsSync, lstatSync, mkdirSync, readdirSync, readFileSync, renameSync
 import { join } from 'node:path';
 import { MachineError, UsageError } from '../../domain/errors.ts';
 import { hint } from '../../domain/hint.ts';
-import { accepts, countOnlineBricks, glusterdPort, volume } from '../../provision/bricks.ts';
+import { countOnlineBricks, glusterdPort, volume } from '../../provision/bricks.ts';
+import { accepts } from '../../util/accepts.ts';
 import { chownShare } from '../../provision/owned-folder.ts';
 import { volumeOptions } from '../../provision/storage.ts';
 import { replaceFile, writeDurably, tryRead, tryReadJson } from '../../util/files.ts';

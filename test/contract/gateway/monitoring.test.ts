@@ -13,6 +13,7 @@ import { probeGateway } from '../../../src/adapters/readiness.ts';
 import { issueCertificate, makeTlsAuthority, type KeyedCertificate } from '../../../src/adapters/tls/authority.ts';
 import { makeCertificate } from '../../../src/adapters/tls/own-certificate.ts';
 import { createReadinessProbe } from '../../../src/gateway/readiness.ts';
+import { probeReadiness } from '../../../src/targets/servers/parts/floating-address/probe.ts';
 import { until, within } from '../../support/deadline.ts';
 import { listening, TestEtcd, start } from '../servers.ts';
 import { ask, Gateway, Upstream } from './fixtures.ts';
@@ -62,6 +63,19 @@ describe('gateway monitoring', () => {
       assert.equal((await ask(gateway.port, '/.regent/ready?x=1', { ca, method })).status, 503);
     assert.equal((await ask(gateway.port, '/.regent/health', { ca })).status, 200);
     assert.equal(await reason(), 'no_route');
+  });
+
+  test('the check for the floating address fails if Jupyter is unreachable, but not if Jupyter or the share is slow', async () => {
+    const stopped = await Upstream.start('stopped');
+    const unreachable = stopped.under(++epoch);
+    stopped.close();
+    await gateway.follow(unreachable);
+    assert.equal(await probeReadiness(`127.0.0.1:${gateway.port}`), 'unready');
+    for (probeAnswer of [507, 'hang'] as const) {
+      await gateway.follow({ epoch: ++epoch, container: null });
+      await gateway.follow(jupyter.under(++epoch));
+      assert.equal(await probeReadiness(`127.0.0.1:${gateway.port}`), 'ready', String(probeAnswer));
+    }
   });
 
   test("readiness follows Jupyter's answer, and a new route discards the cached one", async () => {

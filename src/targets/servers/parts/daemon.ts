@@ -5,7 +5,7 @@ import { configuredAccess, fileVariables } from '../../../adapters/backup/access
 import { parseLocation } from '../../../domain/backup/backup-location.ts';
 import { UsageError } from '../../../domain/errors.ts';
 import { settingSpecs } from '../../../domain/settings.ts';
-import { accepts } from '../../../provision/bricks.ts';
+import { accepts } from '../../../util/accepts.ts';
 import { daemonProgram } from '../../../provision/daemon.ts';
 import { controlHostCount, controlHosts, egressOf, isControlHost, liveFlags, settingsOf } from '../deployment.ts';
 import type { HookContext, Needs, Part, PartContext, Placement } from '../part.ts';

@@ -1,7 +1,7 @@
 /** Membership of the infra etcd. A member is removed before its successor is added, so the quorum stays at two. */
 import { globSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { accepts } from '../../../provision/bricks.ts';
+import { accepts } from '../../../util/accepts.ts';
 import { infraClientUrl, infraPeerUrl } from '../../../provision/infra-etcd.ts';
 import { controlHosts, type Host } from '../deployment.ts';
 import type { HookContext } from '../part.ts';

@@ -2,7 +2,7 @@
 import { statSync } from 'node:fs';
 import { join } from 'node:path';
 import { cloudAdvice, vrrpAdvice } from '../../../domain/monitoring/host-health.ts';
-import { accepts } from '../../../provision/bricks.ts';
+import { accepts } from '../../../util/accepts.ts';
 import { lowMemoryFlags, regentProgram } from '../../../provision/program.ts';
 import { controlHosts, isControlHost } from '../deployment.ts';
 import { overMesh } from '../host-service/mesh-channel.ts';

@@ -2,7 +2,8 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { createServer, type AddressInfo } from 'node:net';
 import { test } from 'node:test';
-import { accepts, countOnlineBricks } from '../../../../src/provision/bricks.ts';
+import { countOnlineBricks } from '../../../../src/provision/bricks.ts';
+import { accepts } from '../../../../src/util/accepts.ts';
 import { redundancyWarnings } from '../../../../src/targets/local/storage-health.ts';
 
 test('a dead brick is not counted in any position, although an online self-heal daemon follows the last', () => {

@@ -2,7 +2,7 @@
 import type { IncomingMessage } from 'node:http';
 import { Agent, get } from 'node:https';
 import { json } from 'node:stream/consumers';
-import { readinessPath, readinessTimeoutMs } from '../../../../domain/monitoring/readiness.ts';
+import { gatewayReadinessPath, readinessTimeoutMs } from '../../../../domain/monitoring/readiness.ts';
 import type { GatewayState } from './eligibility.ts';
 
 const routeTimeoutMs = 1_500;
@@ -25,9 +25,9 @@ export async function probeRoute(gateway: string): Promise<GatewayState> {
   return state === 'open' ? 'ready' : state === undefined ? 'down' : 'unready';
 }
 
-/** A full probe, which also makes Jupyter write to the share. */
+/** Also checks that the gateway reaches Jupyter. A slow Jupyter or share does not count, because no other gateway would do better. */
 export async function probeReadiness(gateway: string): Promise<GatewayState> {
   const route = await probeRoute(gateway);
   if (route !== 'ready') return route;
-  return (await request(`https://${gateway}${readinessPath}`, readinessTimeoutMs + 500))?.ready === true ? 'ready' : 'unready';
+  return (await request(`https://${gateway}${gatewayReadinessPath}`, readinessTimeoutMs + 500))?.ready === true ? 'ready' : 'unready';
 }

@@ -10,8 +10,6 @@ import { probeReadiness, probeRoute } from './probe.ts';
 restartIfCompiled();
 
 const intervalMs = 1_000;
-/** While no gateway is ready. The next probe writes to the share, and should not compete with the requests that have waited. */
-const failoverIntervalMs = 2_000;
 /** How long a successful readiness probe is trusted while the route stays open. */
 const readyForMs = { holder: 5_000, backup: 60_000 };
 
@@ -42,6 +40,5 @@ for (;;) {
     const others = peers.length > 0 ? `, the others are ${peers.join(' and ')}` : '';
     process.stdout.write(`${next.isEligible ? 'eligible' : 'not eligible'} for the floating address: this gateway is ${own}${others}\n`);
   }
-  const isFailingOver = own === 'unready' && worseSinceMs === null;
-  await delay(isFailingOver ? failoverIntervalMs : intervalMs);
+  await delay(intervalMs);
 }
