@@ -17,7 +17,7 @@ import { createServer as createSecureServer, type Server as SecureServer } from 
 import { Transform, type Duplex } from 'node:stream';
 import type { JupyterRoute, OpenRoute as Target } from '../domain/jupyter/jupyter-route.ts';
 import { isProofFor } from '../domain/jupyter/lease-proof.ts';
-import { gatewayReadinessPath, readinessPath, unready } from '../domain/monitoring/readiness.ts';
+import { readinessPath, unready } from '../domain/monitoring/readiness.ts';
 import type { TlsFiles, TlsPair } from '../util/tls-files.ts';
 import { crossOriginMessage, headersToBrowser, isForeign, isHandshake, isLogin, loginHeaders, withoutToken } from './browsers.ts';
 import { Connections, isBufferFull, type ConnectionLimits } from './connections.ts';
@@ -186,7 +186,8 @@ export class Proxy {
       return;
     }
     if (incoming.url?.split('?', 1)[0] === readinessPath) {
-      const readiness = await this.readiness(incoming.url === gatewayReadinessPath ? 'gateway' : 'cluster');
+      const query = new URLSearchParams(incoming.url.slice(readinessPath.length));
+      const readiness = await this.readiness(query.get('scope') === 'gateway' ? 'gateway' : 'cluster');
       outgoing.writeHead(readiness.ready ? 200 : 503, { 'content-type': 'application/json', 'cache-control': 'no-store' });
       outgoing.end(JSON.stringify(readiness));
       return;

@@ -1,6 +1,6 @@
 /**
- * The gateway's readiness probe. It needs no daemon, so it also works while the cluster is paused. A lost quorum shows here because Jupyter
- * stops when its serving lease expires.
+ * The gateway's readiness probe. It needs no daemon, so it also works while the cluster is paused. A lost quorum fails the full check,
+ * because Jupyter stops when its serving lease expires.
  */
 import { get } from 'node:http';
 import type { JupyterRoute, OpenRoute } from '../domain/jupyter/jupyter-route.ts';

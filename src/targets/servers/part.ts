@@ -86,6 +86,11 @@ export type Hook = 'check' | 'changeMembers' | 'configure' | 'followMembers';
 /** Every hook may be interrupted and runs again on each deploy, so it observes before it acts. */
 export interface Part {
   readonly name: string;
+  /**
+   * Whether applying it slows the host, even without a restart. A running cluster then gets it on one host at a time, so applying it must
+   * not wait for another host.
+   */
+  readonly isHeavy?: boolean;
   /** Whether the part belongs on this host. If not, none of its hooks runs there, and what it installed is removed. */
   readonly runsOn: (placement: Placement) => boolean;
   /** The packages, ports and prerequisites for the preflight to check. Must be pure. */

@@ -32,6 +32,7 @@ function etcdOf(context: PartContext): { readonly access: InfraEtcdAccess; reado
 
 export const gateway: Part = {
   name: 'gateway',
+  isHeavy: true,
   runsOn: ({ host }) => isControlHost(host),
   needs: ({ deployment }) => ({ ports: [{ port: deployment.ports.gateway, protocol: 'tcp' }] }),
 

@@ -18,6 +18,7 @@ async function loadIntoDocker({ deployment, paths, run, report }: HookContext, o
 
 export const image: Part = {
   name: 'image',
+  isHeavy: true,
   runsOn: () => true,
   resources: () => ({}),
 

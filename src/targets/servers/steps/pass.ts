@@ -13,10 +13,6 @@ const partsOf = ({ environment }: Session, part: string | null): readonly string
 
 const isChangingMembers = ({ record }: Session): boolean => record.joining.length + record.deployment.departed.length > 0;
 
-/** Whether a running cluster gets another version or node image. */
-const isUpgrading = ({ record: { state, deployment, settled } }: Session): boolean =>
-  state === 'running' && (deployment.version !== settled?.deployment.version || deployment.image.tag !== settled.deployment.image.tag);
-
 /** Does everything that interrupts no service. Returns the indexes of the hosts that still need a restart, unhealthy ones first. */
 export async function startPass(session: Session, part: string | null): Promise<readonly number[]> {
   const deferred = part === null ? session.hosts : await startPart(session, part);
@@ -33,8 +29,8 @@ async function startPart(session: Session, part: string): Promise<readonly Host[
     if (mode === 'restart') await inParallel(session.established, (host) => apply(session, host, part, mode));
     await runHook(session, part, 'changeMembers');
   }
-  // Loading an image or a new program slows a host, so the other hosts must stay responsive meanwhile.
-  const onEach = isUpgrading(session) && !isChangingMembers(session) ? inSequence : inParallel;
+  const isHeavy = session.environment.parts.find(({ name }) => name === part)?.isHeavy === true;
+  const onEach = isHeavy && mode === 'start' ? inSequence : inParallel;
   return (await onEach(session.hosts, async (host) => ((await apply(session, host, part, mode)) ? [] : [host]))).flat();
 }
 

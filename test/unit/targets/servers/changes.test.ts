@@ -63,20 +63,21 @@ for (const [what, isRunning, change, expected] of [
 ] as const)
   test(what, async (t) => {
     using site = isRunning ? await deployedSite() : new SimulatedSite();
-    const peak = { upload: 0, prepare: 0 };
+    const peak = { upload: 0, heavy: 0, light: 0 };
     let busy = 0;
     const work = async (kind: keyof typeof peak) => {
       peak[kind] = Math.max(peak[kind], ++busy);
       await setImmediate();
       busy -= 1;
     };
-    site.parts.push({ name: 'image', runsOn: () => true, resources: () => ({}), prepare: () => work('prepare') });
+    for (const name of ['heavy', 'light'] as const)
+      site.parts.push({ name, isHeavy: name === 'heavy', runsOn: () => true, resources: () => ({}), prepare: () => work(name) });
     for (const server of all.map((number) => site.server(number))) {
       const connect = server.connect.bind(server);
       t.mock.method(server, 'connect', () => ({ ...connect(), upload: () => work('upload') }));
     }
     await site.deploy(all, change);
-    assert.deepEqual(peak, { upload: expected, prepare: expected });
+    assert.deepEqual(peak, { upload: expected, heavy: expected, light: 3 });
   });
 
 test('a setting that breaks a service stops at the first host, and can be corrected', async () => {

@@ -27,7 +27,7 @@ export function nextEligibility(previous: Eligibility, own: GatewayState, peers:
 
 /**
  * Probes the peers if this host's gateway is unready, and returns all states. All gateways probe the same Jupyter. A ready peer may only
- * mean that a stall has just ended, so the own gateway is probed again.
+ * mean that a failover has just ended, so the own gateway is probed again.
  */
 export async function compareWithPeers(
   own: GatewayState,

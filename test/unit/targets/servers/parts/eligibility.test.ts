@@ -42,7 +42,7 @@ test('a booting host is not eligible until it serves as well as the others', () 
   assert.equal(eligibilityOver([['unready', 'unready', 'down']], false), 'y');
 });
 
-test('a stall that ends between the probes of two gateways does not move the address, but a lasting difference does', async () => {
+test('an outage that ends between the probes of two gateways does not move the address, but a lasting difference does', async () => {
   for (const later of ['ready', 'unready'] as const) {
     const { own, peers } = await compareWithPeers(
       'unready',
