@@ -40,15 +40,18 @@ def connect_locally(path: str) -> socket.socket:
     return link
 
 
-def problem_of(glusterd: Peer, brick: Peer, folder: str) -> str | None:
+def problem_of(glusterd: Peer, brick: Peer, folder: str, port: int) -> str | None:
     """Probes what a new client needs: the brick's port from glusterd, and a response from the brick's event loop."""
     try:
-        (status,) = rpc.unpack(glusterd.call(rpc.PORT_OF_BRICK, rpc.pack_text(os.fsencode(folder))), 1)
+        status, _, _, announced_port = rpc.unpack(glusterd.call(rpc.PORT_OF_BRICK, rpc.pack_text(os.fsencode(folder))), 4)
     except OSError:
         # No brick can start without glusterd.
         return None
     if status < 0:
         return "glusterd does not know its port"
+    # After a boot, glusterd may assign a new port while keep-bricks.sh starts the brick on its recorded one.
+    if announced_port != port:
+        return f"glusterd announces port {announced_port} instead of {port}"
     try:
         brick.call(rpc.PING)
     except (TimeoutError, BlockingIOError):
@@ -65,14 +68,14 @@ def watch(pid: int) -> None:
     process = os.pidfd_open(pid)
     with open(f"/proc/{pid}/cmdline") as file:
         words = file.read().split("\0")
-    address, folder, control = (words[words.index(option) + 1] for option in ("-s", "--brick-name", "-S"))
+    address, folder, port, control = (words[words.index(option) + 1] for option in ("-s", "--brick-name", "--brick-port", "-S"))
     root = f"/proc/{pid}/root"
     glusterd = Peer(lambda: rpc.connect(address, rpc.GLUSTERD_PORT, TIMEOUT_S, root))
     # The link /var/run would lead out of the brick's mount namespace.
     brick = Peer(lambda: connect_locally(root + control.removeprefix("/var")))
     failures = 0
     while not select.select([process], [], [], INTERVAL_S)[0]:
-        problem = problem_of(glusterd, brick, folder)
+        problem = problem_of(glusterd, brick, folder, int(port))
         failures = 0 if problem is None else failures + 1
         if failures == MAX_FAILURES:
             print(f"killing the brick, because {problem}", flush=True)

@@ -173,6 +173,21 @@ with rpc.connect("${addressOf(2)}", 24007, 10) as link:
       assert.equal((await hosts.sh(0, info)).match(/Status: Connected/g)?.length, 3);
     });
 
+  test('a brick for which glusterd announces another port is restarted', async () => {
+    // After a boot, glusterd may assign a new port while the supervisor starts the brick on its recorded one.
+    const signIn = `
+import sys, gluster_rpc as rpc
+with rpc.connect("${addressOf(2)}", 24007, 10) as link:
+    rpc.call(link, (34123456, 1, 4), rpc.pack_text(b"${hosts.brick(2)}") + rpc.pack(24006, int(sys.argv[1])))`;
+    const info = './enter gluster volume heal share info';
+    await eventually(hosts, 2, 'test data/glusterd/regent-vols -nt run/gluster/vols/share/*.pid');
+    const pid = Number(await hosts.sh(2, `PYTHONPATH=${provision} ./enter python3 -BSc '${signIn}' ${brickPid}; echo ${brickPid}`));
+    assert.match(await hosts.sh(0, info), /not connected/);
+    await eventually(hosts, 2, `test ! -e /proc/${pid}/exe`);
+    await awaitHeal(hosts);
+    assert.equal((await hosts.sh(0, info)).match(/Status: Connected/g)?.length, 3);
+  });
+
   // Last, because it moves a brick.
   test('the client follows a replaced brick, and watches the new one', async () => {
     const brick = `${addressOf(1)}:${hosts.brick(1)}`;
