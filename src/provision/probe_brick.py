@@ -40,6 +40,14 @@ def connect_locally(path: str) -> socket.socket:
     return link
 
 
+def remove_announced_port(glusterd: Peer, folder: str) -> None:
+    """Removes the brick's newest entry from glusterd's port map, so that glusterd announces the entry before it."""
+    # glusterd selects the entry by name. If the port were the one that it has stored, it would also delete the brick's PID file.
+    unassigned_port = 1
+    with suppress(OSError):
+        glusterd.call(rpc.SIGN_OUT, rpc.pack_text(os.fsencode(folder)) + rpc.pack(unassigned_port, 0))
+
+
 def problem_of(glusterd: Peer, brick: Peer, folder: str, port: int) -> str | None:
     """Probes what a new client needs: the brick's port from glusterd, and a response from the brick's event loop."""
     try:
@@ -51,6 +59,9 @@ def problem_of(glusterd: Peer, brick: Peer, folder: str, port: int) -> str | Non
         return "glusterd does not know its port"
     # After a boot, glusterd may assign a new port while keep-bricks.sh starts the brick on its recorded one.
     if announced_port != port:
+        # Clients that connected earlier still use the brick, so a restart is only the fallback.
+        print(f"removing port {announced_port} from glusterd's port map, because the brick listens on {port}", flush=True)
+        remove_announced_port(glusterd, folder)
         return f"glusterd announces port {announced_port} instead of {port}"
     try:
         brick.call(rpc.PING)

@@ -173,7 +173,7 @@ with rpc.connect("${addressOf(2)}", 24007, 10) as link:
       assert.equal((await hosts.sh(0, info)).match(/Status: Connected/g)?.length, 3);
     });
 
-  test('a brick for which glusterd announces another port is restarted', async () => {
+  test('a brick for which glusterd announces another port becomes reachable without a restart', async () => {
     // After a boot, glusterd may assign a new port while the supervisor starts the brick on its recorded one.
     const signIn = `
 import sys, gluster_rpc as rpc
@@ -181,11 +181,28 @@ with rpc.connect("${addressOf(2)}", 24007, 10) as link:
     rpc.call(link, (34123456, 1, 4), rpc.pack_text(b"${hosts.brick(2)}") + rpc.pack(24006, int(sys.argv[1])))`;
     const info = './enter gluster volume heal share info';
     await eventually(hosts, 2, 'test data/glusterd/regent-vols -nt run/gluster/vols/share/*.pid');
-    const pid = Number(await hosts.sh(2, `PYTHONPATH=${provision} ./enter python3 -BSc '${signIn}' ${brickPid}; echo ${brickPid}`));
-    assert.match(await hosts.sh(0, info), /not connected/);
-    await eventually(hosts, 2, `test ! -e /proc/${pid}/exe`);
+    const pid = await hosts.sh(2, `PYTHONPATH=${provision} ./enter python3 -BSc '${signIn}' ${brickPid}; echo ${brickPid}`);
+    await eventually(hosts, 0, `test "$(${info} | grep -c 'Status: Connected')" = 3`);
+    assert.equal(await hosts.sh(2, `echo ${brickPid}`), pid);
+    assert.match(await hosts.sh(2, 'cat bricks.log'), /removing port 24006/);
+  });
+
+  test('a brick that started before a peer answered keeps running, although glusterd has stored another port', async () => {
+    await eventually(hosts, 2, 'test data/glusterd/regent-vols -nt run/gluster/vols/share/*.pid');
+    await hosts.cutPower(2);
+    await hosts.sh(2, `sed -i 's/^listen-port=.*/listen-port=24999/' data/glusterd/vols/share/bricks/${addressOf(2)}:*`);
+    for (const host of [0, 1]) await hosts.partition(host, 2);
+    const reconnectOnceBrickRuns = async (): Promise<string> => {
+      await eventually(hosts, 2, 'test -s run/gluster/vols/share/*.pid && test data/glusterd/regent-vols -nt run/gluster/vols/share/*.pid');
+      const pid = await hosts.sh(2, `echo ${brickPid}`);
+      await hosts.reconnect();
+      return pid;
+    };
+    const [pid] = await Promise.all([reconnectOnceBrickRuns(), hosts.boot(2)]);
+    await eventually(hosts, 2, 'grep "port 24999" bricks.log');
     await awaitHeal(hosts);
-    assert.equal((await hosts.sh(0, info)).match(/Status: Connected/g)?.length, 3);
+    await awaitConnections(hosts);
+    assert.equal(await hosts.sh(2, `echo ${brickPid}`), pid);
   });
 
   // Last, because it moves a brick.
