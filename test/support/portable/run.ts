@@ -8,10 +8,11 @@ import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { installationRoot } from '../../../src/util/installation.ts';
 import { runSteps } from '../runner/schedule.ts';
+import { forceExitOptions } from '../runner/steps.ts';
 import { linuxOnly, portableFiles, unitFiles } from './selection.ts';
 
 function nodeTest(...folders: readonly string[]): readonly string[] {
-  const options = ['--test-reporter=spec', `--test-concurrency=${availableParallelism()}`, '--test-timeout=1800000', '--test-force-exit'];
+  const options = ['--test-reporter=spec', `--test-concurrency=${availableParallelism()}`, '--test-timeout=1800000', ...forceExitOptions];
   return ['--conditions=development', '--test', ...options, ...portableFiles(folders)];
 }
 

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { journeyFileOf, selectSteps, stepNames, stepsVariable } from '../journey-steps.ts';
 import type { Affected } from './changed.ts';
 import type { ScheduledStep } from './schedule.ts';
-import { reporterOptions } from './steps.ts';
+import { forceExitOptions, reporterOptions } from './steps.ts';
 import { filesOf, suites, type Suite, type Tier } from './suites.ts';
 
 export interface Selection {
@@ -193,8 +193,7 @@ function testStep(suite: Suite, files: readonly string[], report: string): Omit<
     ...reporterOptions(report),
     `--test-concurrency=${suite.concurrency}`,
     `--test-timeout=${suite.timeoutMs}`,
-    // A failed test may leave a server that keeps its process alive.
-    '--test-force-exit',
+    ...forceExitOptions,
     ...files,
   ];
   return { mode: suite.mode, report, args };
