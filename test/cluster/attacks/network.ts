@@ -12,6 +12,7 @@ import { loginFile } from '../../../src/targets/local/infra-etcd-users.ts';
 import { withLock } from '../../../src/util/lock.ts';
 import { shellQuote } from '../../../src/util/shell.ts';
 import { until } from '../../support/deadline.ts';
+import { slowTest } from '../../support/extent.ts';
 import { asNobody, asRoot, attackedCluster, inside, leader, status, usesMesosContainerizer, type Result } from './shells.ts';
 import { name } from '../rig/test-cluster.ts';
 
@@ -55,20 +56,52 @@ const asNobodyWithoutRules = (script: string): Promise<Result> =>
   withoutPacketRules(`setpriv --reuid=65534 --regid=65534 --clear-groups sh -c ${shellQuote(script)}`);
 
 /** A script that opens idle upgrade requests, prints how many were accepted, and holds them for three seconds. */
-const flood = (port: number, count: number): string => `ulimit -n ${count + 100} && exec python3 -I -c '
+const flood = (
+  port: number,
+  count: number,
+  source: string,
+  maxUnanswered: number,
+): string => `ulimit -n ${count + 100} && exec python3 -I -c '
 import socket, sys, time
+IP_BIND_ADDRESS_NO_PORT = 24
 held = []
 for k in range(int(sys.argv[2])):
     one = socket.socket()
     one.settimeout(10)
     try:
+        one.setsockopt(socket.IPPROTO_IP, IP_BIND_ADDRESS_NO_PORT, 1)
+        one.bind(("${source}", 0))
         one.connect(("127.0.0.1", int(sys.argv[1])))
         one.sendall(b"GET / HTTP/1.1\\r\\nHost: x\\r\\nConnection: Upgrade\\r\\nUpgrade: x\\r\\n\\r\\n")
         held.append(one)
+        if len(held) > ${maxUnanswered}: held[-${maxUnanswered}].recv(1, socket.MSG_PEEK)
     except OSError:
         pass
 print(len(held), flush=True)
 time.sleep(3)' ${port} ${count}`;
+
+async function assertServesDuringFlood(source: string, maxUnanswered: number): Promise<void> {
+  const world = await openChaosCluster(name);
+  try {
+    const headers = { authorization: `token ${world.token}` };
+    let isOver = false;
+    const attack = asNobody(flood(Number(new URL(world.outside.url).port), 10_000, source, maxUnanswered)).finally(() => (isOver = true));
+    const statuses: number[] = [];
+    const ask = () => world.outside.ask('/api/me', { headers, signal: AbortSignal.timeout(10_000) });
+    while (!isOver) {
+      // Browsers also retry if the server has closed a persistent connection (RFC 9112, 9.3.1).
+      // If the flood shares this client's address, a new connection is evicted too when the client stalls before it sends.
+      const answer = await ask().catch(ask).catch(ask).catch(ask);
+      statuses.push(answer.status);
+      await answer.body?.cancel();
+    }
+    const { out, err } = await attack;
+    assert.ok(Number(out) > 9_000, `only ${out.trim()} of 10,000 connections were made: ${err}`);
+    assert.ok(statuses.length > 5 && statuses.every((status) => status === 200), statuses.join());
+  } finally {
+    await world.close();
+  }
+}
 
 export function networkAttacks(): void {
   describe('from a container into the control plane', () => {
@@ -187,28 +220,12 @@ print(ask("/v3/kv/put", {"key": "cmVnZW50LWF0dGFjaw==", "value": "eA=="}, header
   });
 
   describe('on the gateway', () => {
-    test('10,000 idle upgrade requests keep no user from Jupyter', async () => {
-      const world = await openChaosCluster(name);
-      try {
-        const headers = { authorization: `token ${world.token}` };
-        let isOver = false;
-        const attack = asNobody(flood(Number(new URL(world.outside.url).port), 10_000)).finally(() => (isOver = true));
-        const statuses: number[] = [];
-        const ask = () => world.outside.ask('/api/me', { headers, signal: AbortSignal.timeout(10_000) });
-        while (!isOver) {
-          // Browsers also retry if the server has closed a persistent connection (RFC 9112, 9.3.1).
-          // The flood shares this client's address, so a new connection is evicted too if the client stalls before it sends.
-          const answer = await ask().catch(ask).catch(ask).catch(ask);
-          statuses.push(answer.status);
-          await answer.body?.cancel();
-        }
-        const { out, err } = await attack;
-        assert.ok(Number(out) > 9_000, `only ${out.trim()} of 10,000 connections were made: ${err}`);
-        assert.ok(statuses.length > 5 && statuses.every((status) => status === 200), statuses.join());
-      } finally {
-        await world.close();
-      }
-    });
+    // The flood waits for answers, because 1,024 requests in progress would use up the limit of the address that it shares with the user.
+    test('10,000 idle upgrade requests keep no user from Jupyter', () => assertServesDuringFlood('127.0.0.1', 500));
+
+    slowTest('a burst of 10,000 requests from another address keeps no user from Jupyter', () =>
+      assertServesDuringFlood('127.0.0.2', 10_000),
+    );
   });
 
   describe('from a neighbouring host', () => {
