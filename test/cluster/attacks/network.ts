@@ -85,7 +85,9 @@ async function assertServesDuringFlood(source: string, maxUnanswered: number): P
   try {
     const headers = { authorization: `token ${world.token}` };
     let isOver = false;
-    const attack = asNobody(flood(Number(new URL(world.outside.url).port), 10_000, source, maxUnanswered)).finally(() => (isOver = true));
+    const attack = asNobody(flood(Number(new URL(world.outside.url).port), 10_000, source, maxUnanswered), 180_000).finally(
+      () => (isOver = true),
+    );
     const statuses: number[] = [];
     const ask = () => world.outside.ask('/api/me', { headers, signal: AbortSignal.timeout(10_000) });
     while (!isOver) {

@@ -89,7 +89,7 @@ async function findContainer(isWanted: (taskId: string | null, leading: string |
 }
 
 /** Runs a shell script on the host as an unprivileged account. */
-export const asNobody = (script: string): Promise<Result> =>
-  run('setpriv', ['--reuid=65534', '--regid=65534', '--clear-groups', 'sh', '-c', `cd /; ${script}`]);
+export const asNobody = (script: string, timeoutMs?: number): Promise<Result> =>
+  run('setpriv', ['--reuid=65534', '--regid=65534', '--clear-groups', 'sh', '-c', `cd /; ${script}`], timeoutMs);
 
 export const asRoot = (script: string): Promise<Result> => run('sh', ['-c', script]);
