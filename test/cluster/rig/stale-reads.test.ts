@@ -1,6 +1,6 @@
 /** What servers read after storage faults, on a bare volume. Needs no cluster. */
 import assert from 'node:assert/strict';
-import { after, before, describe, test } from 'node:test';
+import { after, afterEach, before, describe, test, type TestContext } from 'node:test';
 import { underReplicatedFiles } from '../../../src/targets/servers/parts/gluster/open-files.ts';
 import { shellQuote } from '../../../src/util/shell.ts';
 import { until } from '../../support/deadline.ts';
@@ -28,6 +28,14 @@ describe("the servers' storage", { skip: process.getuid?.() === 0 ? false : 'nee
     hosts = await createBareHosts(cleanup);
   });
   after(() => cleanup.disposeAsync());
+  // The cleanup deletes the logs, which alone tell a crashed client from a disconnected one.
+  afterEach(async (context) => {
+    const t = context as TestContext;
+    if (t.passed) return;
+    const script = `ps -o pid,stat,comm --sid $(<share.pid) || true
+      tail bricks.log; grep -aEv '^ *[0-9]+: ' share.log | tail -n 50 | cut -c -300`;
+    for (const host of allHosts) t.diagnostic(`host ${host}:\n${await hosts.sh(host, script).catch(String)}`);
+  });
 
   const reported = (bricks?: number[]): Promise<readonly string[] | null> =>
     underReplicatedFiles((program, args) => hosts.sh(0, [program, ...args].map(shellQuote).join(' ')), hosts.share(0), bricks);
