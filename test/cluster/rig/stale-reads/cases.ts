@@ -135,6 +135,8 @@ export interface Tally {
   readonly workload: Workload;
   accesses: number;
   stale: number;
+  /** Describes the first stale read, for a comparison with the clients' logs. */
+  firstStale?: string;
   /** The number of failed accesses, by their message. */
   readonly errors: Record<string, number>;
   /** The successful writes of each host. */
@@ -167,10 +169,13 @@ async function keepTakingTurns(hosts: ShareHosts, tally: Tally, signal: AbortSig
         continue;
       }
       tally.accesses += 1;
-      if (seen < acknowledged) tally.stale += 1;
+      const host = programs.indexOf(program);
+      if (seen < acknowledged) {
+        tally.stale += 1;
+        tally.firstStale ??= `${new Date().toISOString()}: host ${host} read ${seen} instead of ${acknowledged} in turn ${turn}`;
+      }
       if (value === 0) continue;
       acknowledged = value;
-      const host = programs.indexOf(program);
       tally.writes[host] = (tally.writes[host] ?? 0) + 1;
     }
     await delay(50);
