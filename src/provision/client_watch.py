@@ -6,6 +6,7 @@ the client gives up on the brick.
 
 import ctypes
 import os
+import re
 import select
 import socket
 import struct
@@ -66,9 +67,17 @@ def may_skip_brick(states: list[str]) -> bool:
     return any(lost and count < max(opened) for lost, count in zip(closed, opened, strict=True))
 
 
+def _bricks_in_use(graph: Path) -> int:
+    """Counts the bricks that receive writes. A reconnected brick receives none until the client has reopened its files there."""
+    return sum(len(re.findall(r"(?m)^child_up\[\d+\] = 1$", (folder / "private").read_text())) for folder in graph.glob("*-replicate-*"))
+
+
 def _reaches_all_bricks(mount_point: str, connections: int) -> bool:
-    files = [folder / "private" for folder in Path(mount_point, ".meta/graphs/active").glob("*-client-*")]
-    return 0 < len(files) <= connections and not any(may_skip_brick([file.read_text() for file in files]) for _ in range(SAMPLES))
+    graph = Path(mount_point, ".meta/graphs/active")
+    files = [folder / "private" for folder in graph.glob("*-client-*")]
+    if not 0 < len(files) <= min(connections, _bricks_in_use(graph)):
+        return False
+    return not any(may_skip_brick([file.read_text() for file in files]) for _ in range(SAMPLES))
 
 
 def watch(pid: int, mount_point: str, has_changed: threading.Event, set_degraded: Callable[[bool], None]) -> None:
