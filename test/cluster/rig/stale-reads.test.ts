@@ -28,12 +28,12 @@ describe("the servers' storage", { skip: process.getuid?.() === 0 ? false : 'nee
     hosts = await createBareHosts(cleanup);
   });
   after(() => cleanup.disposeAsync());
-  // The cleanup deletes the logs, which alone tell a crashed client from a disconnected one.
+  // The cleanup deletes the logs, so a failed test prints them.
   afterEach(async (context) => {
     const t = context as TestContext;
     if (t.passed) return;
     const script = `ps -o pid,stat,comm --sid $(<share.pid) || true
-      tail bricks.log; grep -aEv '^ *[0-9]+: ' share.log | tail -n 50 | cut -c -300`;
+      tail bricks.log; grep -aEv '^ *[0-9]+: |client_pre_lk|Failed getlk' share.log | tail -n 50 | cut -c -300`;
     for (const host of allHosts) t.diagnostic(`host ${host}:\n${await hosts.sh(host, script).catch(String)}`);
   });
 

@@ -189,8 +189,8 @@ export const sqliteTotal = (tallies: readonly Tally[], count: 'accesses' | 'stal
   tallies.reduce((sum, tally) => sum + (tally.workload === 'sqlite' ? tally[count] : 0), 0);
 
 /**
- * Repeats a partial partition and a brick's restart, each time for other hosts, until SQLite has made that many accesses or a stale one.
- * The workloads run at the same time, each in its own folder.
+ * Repeats a partial partition and a brick's restart, each time for other hosts, until SQLite has made that many accesses, or synced data
+ * is read stale. The workloads run at the same time, each in its own folder.
  */
 export async function takeTurns(
   hosts: ShareHosts,
@@ -200,7 +200,8 @@ export async function takeTurns(
 ): Promise<readonly Tally[]> {
   const tallies = workloads.map((workload): Tally => ({ workload, accesses: 0, stale: 0, errors: {}, writes: [0, 0, 0] }));
   const stop = new AbortController();
-  const hasFailed = (): boolean => stop.signal.aborted || sqliteTotal(tallies, 'stale') > 0;
+  const hasFailed = (): boolean =>
+    stop.signal.aborted || tallies.some(({ workload, stale }) => stale > 0 && ['sqlite', 'fsync'].includes(workload));
   const injectFaults = async (): Promise<void> => {
     for (let round = 0; !hasFailed() && sqliteTotal(tallies, 'accesses') < accesses; round += 1) {
       await delay(2_000);
