@@ -382,6 +382,15 @@ test('root installs restic only when backups are used', async () => {
   }
 });
 
+test('engines gets the programs of the tests that it shares with rig', { skip: !isRoot }, async () => {
+  using checkout = new FakeCheckout();
+  for (const suite of ['rig', 'engines']) {
+    const { stderr } = await checkout.run(['test', suite]);
+    // The launcher adds /usr/sbin to its PATH, so it may find this machine's nginx.
+    assert.match(stderr, /missing: .*postgresql .*rsync/, suite);
+  }
+});
+
 test('a failed installation keeps the previous modules', async () => {
   using checkout = new FakeCheckout();
   await checkout.run(['status']);
