@@ -46,6 +46,8 @@ import { checkDataFolders, showDataFolders } from '../data-folders.ts';
 
 /** How long the cluster may take to become healthy once its infrastructure is ready. */
 const healthyTimeoutMs = 120_000;
+/** A status request costs the daemon several milliseconds, so frequent requests delay the start that they wait for. */
+const statusIntervalMs = 200;
 
 export interface StartedCluster {
   readonly cluster: LocalCluster;
@@ -220,7 +222,7 @@ async function awaitHealthy(cluster: LocalCluster, progress: Progress): Promise<
     if (sentence !== undefined) progress.detail(sentence.split(/\. (?=[A-Z])/)[0] ?? sentence);
     return status;
   };
-  const last = await pollStartup(cluster, probe, (status) => status !== null && isOperational(status), healthyTimeoutMs);
+  const last = await pollStartup(cluster, probe, (status) => status !== null && isOperational(status), healthyTimeoutMs, statusIntervalMs);
   if (last !== null && isOperational(last)) return last;
   throw new RegentError(
     'REGENT_NOT_WHOLE',
