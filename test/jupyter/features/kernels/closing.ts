@@ -16,6 +16,8 @@ import { token, type Fleet } from './fleet.ts';
 const numbers = (from: number, to: number): number[] => Array.from({ length: to - from }, (_, k) => from + k);
 /** With this comment, a few hundred requests exceed the buffers of the sockets on their way. */
 const padding = ` # ${'x'.repeat(4_000)}`;
+const type = (socket: WebSocket, text: string): Promise<unknown> =>
+  new Promise((resolve) => socket.send(JSON.stringify(['stdin', text]), resolve));
 
 export function closingCases(current: () => Fleet): void {
   const recorded = (name: string): number[] => {
@@ -24,8 +26,9 @@ export function closingCases(current: () => Fleet): void {
   };
   const cell = (name: string, n: number): string => `with open("/shared/notebooks/${name}", "a") as f: print(${n}, file=f)${padding}`;
 
-  async function connect(path: string): Promise<[WebSocket, Socket]> {
-    const socket = new WebSocket(`ws://${current().host}/${path}?token=${token}&session_id=${randomUUID()}`).on('error', () => undefined);
+  async function connect(path: string, query = ''): Promise<[WebSocket, Socket]> {
+    const url = `ws://${current().host}/${path}?token=${token}&session_id=${randomUUID()}${query}`;
+    const socket = new WebSocket(url).on('error', () => undefined);
     const [[response]] = await Promise.all([once(socket, 'upgrade'), once(socket, 'open')]);
     return [socket, (response as { socket: Socket }).socket];
   }
@@ -64,8 +67,6 @@ export function closingCases(current: () => Fleet): void {
     const fleet = current();
     const { name } = await fleet.api<{ name: string }>('POST', 'terminals');
     t.after(() => fleet.api('DELETE', `terminals/${name}`));
-    const type = (socket: WebSocket, text: string): Promise<unknown> =>
-      new Promise((resolve) => socket.send(JSON.stringify(['stdin', text]), resolve));
     const [first] = await connect(`terminals/websocket/${name}`);
     await type(first, 'while sleep 0.002; do echo noise; done & cat >> lines\r');
     // While the shell edits a line, the terminal does not turn a return into a newline.
@@ -87,5 +88,31 @@ export function closingCases(current: () => Fleet): void {
     }
     await becomes(() => recorded('lines').length, 3_500);
     assert.deepEqual(recorded('lines'), numbers(0, 3_500));
+  });
+
+  test('a terminal gets the input of a client that left before it was attached', async (t) => {
+    const fleet = current();
+    const { name } = await fleet.api<{ name: string }>('POST', 'terminals');
+    t.after(() => fleet.api('DELETE', `terminals/${name}`));
+    let count = 0;
+    for (const leave of ['resetAndDestroy', 'destroy'] as const) {
+      for (const query of ['', `&regent_resume=${randomUUID()}`]) {
+        fleet.leader.container.inside('sv pause kernels');
+        try {
+          const [socket, connection] = await connect(`terminals/websocket/${name}`, query);
+          fleet.leader.container.inside('sv pause jupyter');
+          await type(socket, `echo ${count} >> unattached\r`);
+          connection[leave]();
+          await once(connection, 'close');
+          fleet.leader.container.inside('sv cont jupyter');
+          // Once Jupyter has answered, it has also seen the end of the connection.
+          await fleet.api('GET', 'me');
+        } finally {
+          fleet.leader.container.inside('sv cont jupyter kernels');
+        }
+        count += 1;
+        await becomes(() => recorded('unattached'), numbers(0, count));
+      }
+    }
   });
 }

@@ -77,7 +77,7 @@ class Relay:
         request = {"client": self._client, "owner": self._owner, "stream": stream or None}
         request["takesWidgetText"] = bool(self._socket.get_argument("regent_widget_text", ""))
         request["position"] = int(position) if position.isdecimal() else None
-        with suppress(OSError, WebSocketClosedError):
+        with suppress(OSError):
             await self._succeed_previous()
             async with asyncio.timeout(REACHABLE_TIMEOUT_S):
                 self._link = await registry.attach(self._hosted_id, request)
@@ -86,7 +86,9 @@ class Relay:
                 return hello
             if "stream" in hello and not self._is_closed:
                 self._inputs, self._last_replayed = hello["received"], hello["last"]
-                self._mark({field: hello[field] for field in ("stream", "position", "received")})
+                # The unread inputs of a client that has left still need the link.
+                with suppress(WebSocketClosedError):
+                    self._mark({field: hello[field] for field in ("stream", "position", "received")})
                 return hello
         if self._link:
             self._link.close()

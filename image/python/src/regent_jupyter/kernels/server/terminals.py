@@ -9,6 +9,7 @@ from typing import Any, override
 import terminado.websocket
 from jupyter_server_terminals.handlers import TermSocket
 from jupyter_server_terminals.terminalmanager import TerminalManager
+from tornado.websocket import WebSocketClosedError
 
 from regent_jupyter.container.tasks import spawn
 
@@ -107,7 +108,9 @@ class TerminalSocket(TermSocket, WithoutLocalShell):  # pyright: ignore (its bas
             self.close(FINAL)
             return
         if hello["isNew"] or not relay.can_resume:
-            self.send_json_message(["setup", {}])
+            # If `open` raises, Tornado discards the unread inputs of a client that has left.
+            with suppress(WebSocketClosedError):
+                self.send_json_message(["setup", {}])
         relay.forward(lambda _channel, parts, _is_replayed: self.on_pty_read(parts[0].decode()), self._on_end)
 
     @override
