@@ -61,6 +61,7 @@ PATCHED = (
     Use("packages.lab_page", "jupyterlab_server.config", "get_static_page_config"),
     Use("server.lab_state", "jupyterlab_server.handlers", "WorkspacesManager"),
     Use("server.lab_state", "jupyterlab_server.settings_handler", "save_settings"),
+    Use("regent_history.py", "IPython.core.history:HistorySavingThread", "join save_flag"),
 )
 
 # The image lacks these libraries, so the build cannot check them. With an unknown version, the adapter is skipped with a message.

@@ -7,6 +7,7 @@ import glob
 import json
 import os
 import sqlite3
+import threading
 import time
 import uuid
 
@@ -14,6 +15,7 @@ LINES = "/shared/home/.ipython/history.jsonl"
 DATABASES = "/run/regent/jupyter"
 # Above this the older half of the text goes; about 50,000 short cells.
 MOST_BYTES = 8 << 20
+WAKE_INTERVAL_S = 0.05
 
 
 def database(lines=LINES, folder=DATABASES):
@@ -81,7 +83,23 @@ def _open_for_append(lines: str) -> int:
         return os.open(lines, flags, 0o600)
 
 
+def _wake_and_join(thread: threading.Thread, timeout: "float | None" = None) -> None:
+    """
+    Joins IPython's history thread, and wakes it until it exits. IPython stops it before every fork, and so for every checkpoint. It sends
+    one wake-up, which the thread can clear without seeing the stop request. The kernel would then hang.
+    """
+    # Older versions keep the flag elsewhere, and do not stop the thread for a fork.
+    flag = getattr(thread, "save_flag", None)
+    while flag and timeout is None and thread.is_alive():
+        flag.set()
+        threading.Thread.join(thread, WAKE_INTERVAL_S)
+    threading.Thread.join(thread, timeout)
+
+
 def load_ipython_extension(shell, lines=LINES):
+    from IPython.core.history import HistorySavingThread
+
+    HistorySavingThread.join = _wake_and_join
     # A frequent job would push the user's own cells out of the history.
     if "REGENT_JOB" in os.environ:
         return
