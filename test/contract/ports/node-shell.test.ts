@@ -4,6 +4,7 @@
  * on the standard port.
  */
 import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
 import { after, before, describe, test } from 'node:test';
 import { setTimeout as pause } from 'node:timers/promises';
 import { etcdLimits } from '../../../src/domain/etcd/etcd-limits.ts';
@@ -429,7 +430,12 @@ async function real(): Promise<World> {
       return shell;
     },
     start: (id) => (running = root.start(authority.daemonKeys[0]?.publicKey ?? '', id)),
-    kill: async () => running?.end(),
+    async kill() {
+      const ended = running?.end();
+      // On a busy machine, a killed etcd can keep its port for longer than the watcher waits. Blocking delays the watcher as well.
+      execFileSync('sh', ['-c', 'while ss -Hltn sport = :2379 | grep -q .; do sleep 0.01; done'], { timeout: 60_000 });
+      await ended;
+    },
     hosts: () => inside('cat /etc/hosts'),
     freezeEtcd: () => void inside('sv pause etcd'),
     loseQuorum: () => void inside('etcdctl member add absent --peer-urls=https://127.0.0.1:1'),

@@ -37,3 +37,9 @@ test('a process that exits before it accepts the connection counts as exited', a
   process.nextTick(() => server.close());
   assert.equal(await ended, true);
 });
+
+test('an exit is detected although the first connection is never closed', async () => {
+  const server = createServer(() => server.close()).listen(0, host);
+  await once(server, 'listening');
+  assert.equal(await hasListenerExited(host, (server.address() as AddressInfo).port, timeoutMs), true);
+});
