@@ -4,10 +4,13 @@ import { realpathSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { issueCertificate, makeTlsAuthority } from '../../../src/adapters/tls/authority.ts';
+import { listAgents } from '../../../src/api/routes/diagnostics.ts';
+import { localApi } from '../../../src/targets/local/access/api.ts';
 import { readClusterFiles } from '../../../src/targets/local/access/cluster-files.ts';
 import { injectNetworkFault } from '../../../src/targets/local/network-fault.ts';
 import { command } from '../../../src/util/process.ts';
 import { fullPartition } from '../../../src/verify/chaos/cluster.ts';
+import { until } from '../../support/deadline.ts';
 import { slowTest } from '../../support/extent.ts';
 import { startReceivers } from '../../support/receivers.ts';
 import { docker, idOf, members, succeeds } from './lifecycle/etcd-client.ts';
@@ -77,8 +80,11 @@ test('nothing else has been reported', () => {
 
 slowTest('a lost host and its return are reported', async () => {
   const agent = (await members())[2]?.agent ?? assert.fail();
+  const isLost = async () => !(await localApi(name).call(listAgents, undefined)).agents.includes(agent);
   const reconnect = await injectNetworkFault(readClusterFiles(name).cluster, fullPartition(agent));
   try {
+    // The grace period begins only after the master's ping timeout of 75 s.
+    await until('Mesos has lost the agent', isLost, 120_000, 1_000);
     assert.equal((await received('host.lost')).event.title, `The host "${agent}" is unreachable`);
   } finally {
     await reconnect();
