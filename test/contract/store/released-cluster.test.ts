@@ -1,4 +1,4 @@
-/** Opens what a cluster of 0.5.0 stored, and compares it with what that release reported. See the fixture's README. */
+/** Opens what clusters of earlier releases stored, and compares it with what those releases reported. See the fixtures' READMEs. */
 import assert from 'node:assert/strict';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import type { IncomingMessage } from 'node:http';
@@ -11,6 +11,8 @@ import { createClusterStore } from '../../../src/adapters/store/cluster-store.ts
 import { loginKeyOf } from '../../../src/adapters/store/login-key.ts';
 import { IncidentArchive } from '../../../src/daemon/incidents/archive.ts';
 import { replayOf } from '../../../src/daemon/incidents/replay.ts';
+import { createNotifier } from '../../../src/daemon/notifications/notifier.ts';
+import { createUserSecrets } from '../../../src/daemon/user-secrets.ts';
 import { parseJob } from '../../../src/domain/jobs/ledger.ts';
 import { findAccount, findInvited, identify, type Session } from '../../../src/domain/logins/state.ts';
 import { readSettings } from '../../../src/domain/settings.ts';
@@ -18,50 +20,100 @@ import { SealedCookie } from '../../../src/gateway/logins/credentials.ts';
 import { PasswordChecker } from '../../../src/gateway/logins/passwords.ts';
 import { clusterIn } from '../../../src/inspector/facts.ts';
 import { digestOf } from '../../../src/protocols/sealed-json.ts';
+import { recordedFolders, type DataFolder } from '../../../src/provision/data-folders/folder.ts';
 import { parseDescriptionFile, type NotebookDir } from '../../../src/targets/local/description.ts';
 import { readSavedSettings } from '../../../src/targets/local/saved-settings.ts';
+import { shareCacheOf } from '../../../src/targets/local/settings.ts';
+import { until } from '../../support/deadline.ts';
+import { startWebhook } from '../../support/receivers.ts';
 import { eventually, spawnEtcd, stopEtcdProcess, type EtcdProcess } from '../ports/real-etcd.ts';
 import { noEtcd } from '../servers.ts';
 
-const fixture = join(import.meta.dirname, '../../fixtures/cluster-0.5.0');
-const readJson = (file: string) => JSON.parse(readFileSync(join(fixture, file), 'utf8'));
+const path = '/srv/team-notebooks';
+const notebookDir = { given: path, path, uid: 1234, gid: 1234, mountPoint: '/' };
 
-test('the state directory of 0.5.0 gives its notebook folder and its settings', () => {
-  const path = '/srv/team-notebooks';
-  // A new required field makes this a type error, because the stored record lacks it.
-  const expected: NotebookDir = { given: path, path, uid: 1234, gid: 1234, mountPoint: '/', identity: '65024:797006' };
-  const cluster = parseDescriptionFile(join(fixture, 'rig.json'));
-  assert.deepEqual(cluster?.notebookDir, expected);
-  const { settings } = readSavedSettings({ run: fixture, state: fixture }, cluster);
-  assert.partialDeepStrictEqual(readSettings([{ place: String, values: settings }]), { notebookDir: path, logins: true });
+interface Release {
+  readonly version: string;
+  readonly name: string;
+  /** A new required field causes a type error below, because the stored records lack it. */
+  readonly notebookDir: NotebookDir;
+  /** The number of events that the release replays for its incident. */
+  readonly events: number;
+}
+
+const releases: readonly Release[] = [
+  { version: '0.5.0', name: 'team', notebookDir: { ...notebookDir, identity: '65024:797006' }, events: 1009 },
+  { version: '0.6.0', name: 'r060', notebookDir: { ...notebookDir, identity: '65024:761898', groups: [] }, events: 1072 },
+];
+
+const fixtureOf = (version: string): string => join(import.meta.dirname, `../../fixtures/cluster-${version}`);
+const readerOf = (version: string) => (file: string) => JSON.parse(readFileSync(join(fixtureOf(version), file), 'utf8'));
+
+function openStateDirectory(version: string) {
+  const home = { run: fixtureOf(version), state: fixtureOf(version) };
+  const cluster = parseDescriptionFile(join(home.state, 'rig.json'));
+  const settings = readSettings([{ place: String, values: readSavedSettings(home, cluster).settings }]);
+  return { cluster, settings, folders: recordedFolders(home) };
+}
+
+for (const release of releases) {
+  test(`the state directory of ${release.version} gives its notebook folder and its settings`, () => {
+    const { cluster, settings } = openStateDirectory(release.version);
+    assert.deepEqual(cluster?.notebookDir, release.notebookDir);
+    assert.partialDeepStrictEqual(settings, { notebookDir: path, logins: true });
+  });
+
+  test(`the daemon accepts the jobs of ${release.version} with every field and run`, () => {
+    const readJson = readerOf(release.version);
+    assert.partialDeepStrictEqual(readJson('jobs.json').map(parseJob), readJson('jobs.json'));
+  });
+
+  describe(`the infra etcd of ${release.version}`, { skip: noEtcd }, () => infraEtcdTests(release));
+}
+
+test('the state directory of 0.6.0 gives its cache, its egress, its destinations and its data folders', () => {
+  const { cluster, settings, folders } = openStateDirectory('0.6.0');
+  assert.deepEqual([shareCacheOf(cluster), cluster?.egressMode], ['buffered', 'routed']);
+  assert.partialDeepStrictEqual(settings, { egress: ['host.regent.internal:5432'], notify: '/srv/team/notify.yaml' });
+  const at = (given: string, id: number) => ({ given, path: given, mountPoint: '/', submounts: [], uid: id, gid: id });
+  assert.deepEqual(folders, [
+    { ...at('/srv/team-datasets', 65534), isWritable: false, owner: 0, account: 'an anonymous user' },
+    { ...at('/srv/team-results', 1234), isWritable: true, owner: 1234, account: 'the user 1234 and the group 1234' },
+  ] satisfies DataFolder[]);
 });
 
-test('the daemon accepts the jobs of 0.5.0 with every field and run', () => {
-  assert.partialDeepStrictEqual(readJson('jobs.json').map(parseJob), readJson('jobs.json'));
-});
-
-describe('the infra etcd of 0.5.0', { skip: noEtcd }, () => {
+function infraEtcdTests({ version, name: clusterName, events }: Release): void {
+  const readJson = readerOf(version);
   const endpoints = ['http://127.60.1.62:2379'];
   const client = createEtcdJsonClient(endpoints);
   const folder = mkdtempSync(join(tmpdir(), 'regent-released-'));
   const keyFile = join(folder, 'key');
   let etcd: EtcdProcess;
+  let store: ReturnType<typeof createClusterStore>;
 
   before(async () => {
-    writeFileSync(keyFile, readFileSync(join(fixture, 'key')), { mode: 0o600 });
+    writeFileSync(keyFile, readFileSync(join(fixtureOf(version), 'key')), { mode: 0o600 });
     etcd = spawnEtcd('infra', '127.60.1.62', ['--initial-cluster', 'infra=http://127.60.1.62:2380']);
     await eventually(() => client.get('ready'));
     for (const [key, value] of Object.entries<string>(readJson('etcd.json'))) await client.put(key, value);
+    store = createClusterStore({ endpoints, clusterName, keyFile, hasLogins: true });
+    await store.takeCharge({ signal: AbortSignal.timeout(30_000), onDeposed: () => undefined });
   });
   after(async () => {
+    await store?.close();
     await stopEtcdProcess(etcd);
     rmSync(folder, { recursive: true, force: true });
   });
 
   test('its password, session, personal token, invitation and removal still hold', async (t) => {
     const { atMs, password, cookie, token, invitation } = readJson('credentials.json');
-    const key = loginKeyOf({ name: 'team', keyFile });
-    const logins = (await new LoginStore(client, 'team', key).snapshot()).logins ?? assert.fail('the accounts do not open');
+    const cluster = { name: clusterName, keyFile };
+    const accounts = new LoginStore(client, clusterName, loginKeyOf(cluster));
+    const id = await accounts.readKeyId();
+    assert.equal(id === '', version === '0.5.0', 'the later clusters have a rotated key');
+    const key = loginKeyOf(cluster, id);
+    accounts.key = { id, secret: key };
+    const logins = (await accounts.snapshot()).logins ?? assert.fail('the accounts do not open');
     const listed = { users: logins.accounts.map(({ name, role }) => ({ name, role })), removed: logins.removed.map(({ name }) => name) };
     assert.deepEqual(listed, {
       users: [
@@ -81,10 +133,7 @@ describe('the infra etcd of 0.5.0', { skip: noEtcd }, () => {
     assert.deepEqual(identify(logins, { session }, atMs), { name: 'alice', role: 'editor', via: 'session' });
   });
 
-  test('its incident is listed, and replays with every event', async (t) => {
-    const store = createClusterStore({ endpoints, clusterName: 'team', keyFile, hasLogins: true });
-    t.after(() => store.close());
-    await store.takeCharge({ signal: AbortSignal.timeout(30_000), onDeposed: () => undefined });
+  test('its incident is listed, and replays with every event', async () => {
     const archive = new IncidentArchive(store, Date.now, assert.ifError);
     const { incidents, failovers } = readJson('history.json');
     const [incident = assert.fail('no incident')] = await archive.list();
@@ -92,9 +141,33 @@ describe('the infra etcd of 0.5.0', { skip: noEtcd }, () => {
 
     const recording = (await archive.recording(incident)) ?? assert.fail('no recording');
     const feed = (await replayOf(incident, recording)) ?? assert.fail('no replay');
-    assert.equal([...(feed.textsAfter(feed.oldestSeq()) ?? [])].length, 1009, 'the number of events that 0.5.0 replays');
+    assert.equal([...(feed.textsAfter(feed.oldestSeq()) ?? [])].length, events);
     const clusterAt = (seq: number) => clusterIn(feed.frameAt(seq) ?? assert.fail('no frame'));
     assert.partialDeepStrictEqual(clusterAt(feed.oldestSeq()), { whole: true, leader: { taskId: failovers[0].from.taskId } });
     assert.partialDeepStrictEqual(clusterAt(feed.state.seq), { whole: true, leader: { taskId: failovers[0].to.taskId } });
   });
-});
+
+  if (version === '0.5.0') return;
+
+  test("its notebooks' secrets have their values and times", async () => {
+    const secrets = createUserSecrets(store, { exclusively: (work) => work() });
+    await secrets.reload();
+    const [password, key] = readJson('secrets.json').secrets;
+    assert.deepEqual(secrets.current(), [
+      { ...password, value: 'pä$$ "word"' },
+      { ...key, value: 'first line\n第二行\n' },
+    ]);
+  });
+
+  test('its waiting notification is sent with the same id and events', async (t) => {
+    using webhook = await startWebhook();
+    const file = join(folder, 'notify.yaml');
+    writeFileSync(file, `webhook: ${webhook.url}`, { mode: 0o600 });
+    const sender = () => ({ cluster: clusterName, url: 'http://127.0.0.1:8860/', secrets: [] });
+    const { actor } = createNotifier({ file, store, find: () => ({}), sender, emit: () => undefined });
+    t.after(() => actor.stop());
+    actor.start();
+    const { text: _text, ...expected } = readJson('notification.json');
+    assert.partialDeepStrictEqual(await until('the message arrives', () => webhook.posts[0]), expected);
+  });
+}

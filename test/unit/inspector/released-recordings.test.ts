@@ -23,6 +23,7 @@ for (const [release, format] of [
   ['27ab5502', 2],
   ['48c385b3', 2],
   ['1656fd76', 2],
+  ['a038f423', 2],
 ] as const) {
   test(`a recording of ${release} opens with every definition, event and fact`, async () => {
     const path = join(import.meta.dirname, `../../fixtures/interfaces/${release}.recording.jsonl.gz`);

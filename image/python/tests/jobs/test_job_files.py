@@ -92,8 +92,9 @@ def test_the_files_of_release_0_5_0_open(monkeypatch):
     assert [(rename["from"], rename["to"]) for rename in files.read_renames()] == [("reports", "sales")]
 
 
-def test_the_commits_outcomes_and_logs_of_a_0_5_0_cluster_give_what_that_release_showed(tmp_path, monkeypatch):
-    fixture = Path(__file__).parents[4] / "test/fixtures/cluster-0.5.0"
+@pytest.mark.parametrize("release", ["0.5.0", "0.6.0"])
+def test_the_commits_outcomes_and_logs_of_a_cluster_give_what_its_release_showed(tmp_path, monkeypatch, release):
+    fixture = Path(__file__).parents[4] / f"test/fixtures/cluster-{release}"
     with tarfile.open(fixture / "jobs.tar.gz") as archive:
         archive.extractall(tmp_path / "released", filter="data")
     monkeypatch.setattr(files, "FOLDER", tmp_path / "released/jobs")

@@ -1,6 +1,8 @@
 """Which report and which notices a viewer gets."""
 
 import hmac
+import tarfile
+from pathlib import Path
 
 import pytest
 
@@ -80,3 +82,17 @@ async def test_a_missing_foreign_or_hidden_report_is_not_served(get, commit, jp_
     assert (await get("reports/销售", file="../../../logout")).headers["Location"].endswith("/files/logout")
     (files.FOLDER / "ledger/1").write_text("{")
     assert (await get("reports")).code == 503
+
+
+async def test_the_reports_of_a_0_6_0_cluster_are_served_whole(get, jp_root_dir, tmp_path, monkeypatch):
+    fixture = Path(__file__).parents[4] / "test/fixtures/cluster-0.6.0"
+    for name, folder in (("jobs", tmp_path / ".jupyter"), ("results", jp_root_dir)):
+        with tarfile.open(fixture / f"{name}.tar.gz") as archive:
+            archive.extractall(folder, filter="data")
+    (tmp_path / "home").mkdir(exist_ok=True)
+    monkeypatch.setattr(files, "FOLDER", tmp_path / ".jupyter/jobs")
+    for job, url, text in (("sales", "reports/sales", b"Orders per day in north: 120"), ("stock", "reports/stock/1", b"division by zero")):
+        [stored] = (jp_root_dir / "job-results" / job).glob("*.html")
+        content = stored.read_bytes().partition(b"\n")[2]
+        assert text in content
+        assert (await get(url)).body.endswith(content)
