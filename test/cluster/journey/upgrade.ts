@@ -25,7 +25,8 @@ export function releaseTests(): void {
   test(`${lastRelease.version} starts, and a user works in it`, async () => {
     const checkout = await prepareRelease(lastRelease.commit);
     const released = commandOf({ program: join(checkout, 'regent'), env: { ...process.env, REGENT_CACHE: join(checkout, '.cache') } });
-    await released('up', '--listen', listen);
+    // No other test uses egress on a proxy-only cluster. The servers' journey and the `hosts` suite upgrade routed ones.
+    await released('up', '--listen', listen, '--egress-mode', 'proxy');
     await createData(released);
     await using jupyter = await openJupyter();
     const session = await jupyter.request('POST', '/api/sessions', { path: 'work.ipynb', name: 'work.ipynb', type: 'notebook' });

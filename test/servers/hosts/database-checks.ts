@@ -24,7 +24,7 @@ zipfile.ZipFile("/shared/notebooks/driver.zip").extractall(sys.path[-1])
 password = "${postgres.password}"${connectPostgres(host, 5432, postgres)}${readPostgres}`;
 
   const resolvers = await site.onAll('cat /etc/resolv.conf');
-  // An upgraded cluster has only the proxy until its operator opts in.
+  // A cluster of 0.5.0 or earlier has only the proxy until its operator opts in.
   const isRouted = (await site.server(1).host.run(['systemctl', 'is-enabled', `regent-${name}-egress`])).exitCode === 0;
   if (!isRouted) await cluster.deploy({ 'egress-mode': 'routed' });
   await site.onAll(`echo '${siteAddress(2)} ${host}' >>/etc/hosts`);

@@ -1,10 +1,13 @@
 /** Upgrades of deployments of older releases. The servers' journey upgrades the last release. */
 import { slowTest } from '../../support/extent.ts';
+import { checkDatabase } from './database-checks.ts';
 import { checkUpgrade, deployRelease, type Release } from './deployed-upgrade.ts';
 import { DeployedCluster } from './site/deployed-cluster.ts';
 import { Site } from './site/site.ts';
+import { checkRestartUnderLock } from './stale-read-checks.ts';
 
 const releases: readonly Release[] = [
+  { commit: '1656fd76', version: '0.5.0' },
   { commit: '48c385b3', version: '0.4.0' },
   { commit: '27ab5502', version: '0.3.0' },
 ];
@@ -18,4 +21,8 @@ for (const release of releases)
     await using client = await cluster.client({ slowdown: 4 });
     await cluster.withJournals(checkUpgrade(cluster, client, release, t), 300);
     await cluster.withJournals(cluster.verify(), 300);
+    if (release.version !== '0.5.0') return;
+    // The operator then opts in to routing, and remounts the share.
+    await cluster.withJournals(checkDatabase(cluster, client), 300);
+    await cluster.withJournals(checkRestartUnderLock(cluster), 300);
   });

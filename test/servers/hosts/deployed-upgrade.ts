@@ -62,6 +62,7 @@ export async function checkUpgrade(
 ): Promise<void> {
   const { site } = cluster;
   const hasShareCache = !['0.3.0', '0.4.0'].includes(release.version);
+  const isProxyOnly = ['0.3.0', '0.4.0', '0.5.0'].includes(release.version);
   const disruptive = async (): Promise<readonly string[]> => (await cluster.instances()).filter((line) => disruptiveUnits.test(line));
   const kernelId = await leaveData(cluster, client);
   const before = await disruptive();
@@ -72,7 +73,7 @@ export async function checkUpgrade(
     const { strategy, from, to, notes } = JSON.parse(await cluster.run('upgrade', '--json')) as UpgradePlan;
     assert.deepEqual([strategy, from?.split('-')[0], to], ['rolling', release.version, commandVersion()]);
     assert.equal(notes.join('\n').includes('share-cache stays off'), !hasShareCache);
-    assert.match(notes.join('\n'), /egress stays proxy-only/);
+    assert.equal(notes.join('\n').includes('egress stays proxy-only'), isProxyOnly);
   });
   t.diagnostic(describeExperience(experience));
   // A move of the floating address closes all connections, so it is the most likely cause of a failure.

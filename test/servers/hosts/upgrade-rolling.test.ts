@@ -19,7 +19,12 @@ import { lastRelease, prepareRelease, releaseCommits } from './releases.ts';
 import { assertNoRequestFails, assertRollsBack, assertRuns, withEdit } from './rolling-upgrade.ts';
 import { TestHost, thisCheckout } from './test-host.ts';
 
-const releases = [{ commit: '27ab5502', version: '0.3.0' }, { commit: '48c385b3', version: '0.4.0' }, lastRelease] as const;
+const releases = [
+  { commit: '27ab5502', version: '0.3.0' },
+  { commit: '48c385b3', version: '0.4.0' },
+  { commit: '1656fd76', version: '0.5.0' },
+  lastRelease,
+] as const;
 
 for (const release of releases.filter(({ commit }) => releaseCommits.includes(commit)))
   describe(`a cluster of ${release.version}`, () => upgradeTests(release));
@@ -92,7 +97,8 @@ function upgradeTests({ commit, version: released }: (typeof releases)[number]):
     }
   }
 
-  if (commit === lastRelease.commit)
+  // 0.5.0 has another build of Node.
+  if (commit === lastRelease.commit || released === '0.5.0')
     slowTest('a failed upgrade returns every service to the release and its Node', () =>
       withEdit(
         cluster,
