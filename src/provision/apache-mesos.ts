@@ -1,4 +1,7 @@
-/** How an agent of Apache Mesos or clusterd runs the node image on a CNI network. docs/mesos-agents.md explains the flags. */
+/**
+ * How an agent of Apache Mesos or clusterd runs the node image on a CNI network. docs/existing-cluster.md#configure-your-own-agents
+ * explains the flags.
+ */
 import { existsSync } from 'node:fs';
 
 export type CgroupVersion = 1 | 2;

@@ -1,4 +1,7 @@
-/** Starts the Mesos and the Calico that the environment names for the test cluster, as docs/real-engines.md tells a user to. */
+/**
+ * Starts the Mesos and the Calico that the environment names for the test cluster, as docs/mesos-and-calico.md#use-them-in-a-local-cluster
+ * tells a user to.
+ */
 import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { closeSync, globSync, mkdtempSync, openSync, writeFileSync } from 'node:fs';

@@ -1,5 +1,6 @@
 /**
- * Follows docs/recipes.md and docs/dashboards.md: builds one image with the pages' packages, and runs their code behind a gateway.
+ * Follows docs/packages.md#recipes and docs/dashboards.md.
+ * It builds one image with their packages, and runs their code behind a gateway.
  * `REGENT_PICTURES=1` saves the manual's screenshot.
  */
 import assert from 'node:assert/strict';
@@ -22,9 +23,8 @@ import { newPage, openOfflineBrowser } from '../features/users/pages.ts';
 import { provideImage } from './image.ts';
 import { chooseExport } from './tool.ts';
 
-const manual = ['recipes', 'dashboards']
-  .map((name) => readFileSync(join(import.meta.dirname, `../../../docs/${name}.md`), 'utf8'))
-  .join('');
+const read = (page: string): string => readFileSync(join(import.meta.dirname, '../../..', page), 'utf8');
+const manual = capture(/^## Recipes\n([^]+?)^## /m, read('docs/packages.md')) + read('docs/dashboards.md');
 const section = (title: string): string => manual.split(/^#+ /m).find((text) => text.startsWith(`${title}\n`)) ?? assert.fail(title);
 const codeOf = (title: string): string => capture(/^```\w+\n([^]+?)^```/m, section(title));
 const namesIn = (pattern: RegExp): string[] => [...manual.matchAll(pattern)].flatMap(([, names = '']) => names.split(/[ ,]/));

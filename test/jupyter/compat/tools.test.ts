@@ -1,4 +1,7 @@
-/** Popular extensions and tools do their main job, before and after a failover. docs/extensions.md has the resulting table. */
+/**
+ * Popular extensions and tools do their main job, before and after a failover. docs/packages.md#tested-extensions-and-tools has the
+ * resulting table.
+ */
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { isInNamespace, rerunInNamespace } from '../../contract/namespace.ts';
