@@ -58,7 +58,7 @@ describe('the team tutorial', { skip: process.getuid?.() !== 0 && 'needs root' }
     await startDatabase();
     receivers = cleanup.use(await startReceivers());
     cleanup.defer(async () => void (await run('./regent down --purge --force')));
-    await run(`${next('up').replace('notify.yaml', receivers.file)} --listen ${listen}`);
+    await run(`${next('up').replace('/root/notify.yaml', receivers.file)} --listen ${listen}`);
     assert.match(await run(next('notify')), /^webhook .* sent\nmail .* sent$/m);
     await run(next('apply'));
     await run(next('secrets'), capture(/Type `(\S+)`/, tutorial));
