@@ -54,7 +54,8 @@ describe('a real cluster', { skip: process.getuid?.() !== 0 && 'needs root' }, (
     await followTutorial(browser, { name, jupyterUrl, inspectorUrl }, run);
   });
 
-  test('C1 to C9 hold after the killed leader is replaced', async () => {
+  // On a cluster with the default settings, the basic tier checks this too.
+  slowTest('C1 to C9 hold after the killed leader is replaced', async () => {
     await run('./regent up --quiet');
     const { conditions } = JSON.parse(await run('./regent verify --json --quiet')) as { conditions: { id: string; failed: unknown[] }[] };
     assert.deepEqual(
@@ -64,7 +65,10 @@ describe('a real cluster', { skip: process.getuid?.() !== 0 && 'needs root' }, (
   });
 
   describe('with kernels on the leader', () => {
-    before(() => run('./regent apply --unset kernels'));
+    before(async () => {
+      await run('./regent up --quiet');
+      await run('./regent apply --unset kernels');
+    });
 
     test('notebooks, files and terminals work in JupyterLab', async () => {
       await using context = await browser.newContext({ viewport, acceptDownloads: true });

@@ -34,6 +34,9 @@ export type StepName = keyof typeof prerequisites;
 
 export const stepNames = Object.keys(prerequisites) as readonly StepName[];
 
+/** In CI, the team tutorial covers the notifications and the database. */
+export const stepsInCi: readonly StepName[] = stepNames.filter((step) => step !== 'local/notifications' && step !== 'local/database');
+
 /** Passes the values of `--step` to the journeys, separated by commas. */
 export const stepsVariable = 'REGENT_TEST_STEPS';
 

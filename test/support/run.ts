@@ -1,5 +1,5 @@
 /**
- * Runs the tests: `regent test [suite …]`. The run ends with a table of suites and times, what it did not run, and the failed tests.
+ * Runs the tests: `regent test [suite or file …]`. The run ends with a table of suites and times, what it did not run, and the failed tests.
  *
  * Exit status: 0 all passed, 1 something failed, 2 the arguments are wrong, 3 a resource that they name is unavailable, or 128 plus the
  * number of the signal that stopped the run.
@@ -9,6 +9,7 @@ import { constants, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { cacheDirectory } from '../../src/provision/image/image.ts';
+import { missingPrivilege } from '../../src/provision/needs/privileges.ts';
 import { installationRoot } from '../../src/util/installation.ts';
 import { removeLargeFolder } from '../../src/targets/local/mounts.ts';
 import { clusterListVariable } from './cluster-name.ts';
@@ -23,6 +24,7 @@ import type { Step } from './runner/steps.ts';
 import { runSteps, type Observer } from './runner/schedule.ts';
 import { filesOf, suites, type Tier } from './runner/suites.ts';
 import { formatFileTimes, formatSummary } from './runner/summary.ts';
+import { findTestFile, suiteOf } from './runner/test-files.ts';
 import { usage } from './runner/usage.ts';
 import { changedFiles, hashWorkingTree } from './runner/working-tree.ts';
 import { simOptions } from '../model/sim/options.ts';
@@ -77,51 +79,55 @@ function simArguments(): string[] {
     .concat(trace === true ? ['--trace'] : []);
 }
 
-const { values: options, positionals: requested } = parse();
+const { values: options, positionals } = parse();
 if (options.help === true) {
   process.stdout.write(usage);
   process.exit(0);
 }
+const requested = positionals.filter((name) => suites.has(name));
+const files = await Promise.try(() => positionals.filter((name) => !suites.has(name)).map((name) => findTestFile(name))).catch(
+  refuseOption,
+);
+/** The named suites, and those of the named files. */
+const involved = [...requested, ...files.map(suiteOf)];
 const base = options.since ?? (options.changed === true ? 'main' : undefined);
 if (options.full === true || base !== undefined) process.env['REGENT_TEST_FULL'] = '1';
 if (options.kvm === true) {
-  if (!requested.includes('vm')) refuse('--kvm is an option of vm: regent test vm --kvm.');
+  if (!involved.includes('vm')) refuse('--kvm is an option of vm: regent test vm --kvm.');
   if (!existsSync('/dev/kvm')) refuse('--kvm: this machine has no /dev/kvm.', 3);
   process.env['REGENT_TEST_KVM'] = '1';
 }
 const mesosFolder = process.env['REGENT_TEST_MESOS'];
-if (requested.includes('vm') && mesosFolder !== undefined && !existsSync(`${mesosFolder}/.`))
+if (involved.includes('vm') && mesosFolder !== undefined && !existsSync(`${mesosFolder}/.`))
   refuse(`vm: "${mesosFolder}" is not a folder.`, 3);
-if (requested.includes('engines')) {
+if (involved.includes('engines')) {
   const folders = ['REGENT_TEST_MESOS', 'REGENT_TEST_CALICO'].flatMap((variable) => process.env[variable] ?? []);
   if (folders.length === 0) refuse('engines needs REGENT_TEST_MESOS, REGENT_TEST_CALICO or both: the folders of their programs.');
   for (const folder of folders) if (!existsSync(`${folder}/.`)) refuse(`engines: "${folder}" is not a folder.`, 3);
 }
-const unknown = requested.find((name) => !suites.has(name));
-if (unknown !== undefined) refuse(`unknown suite "${unknown}"; choose from ${[...suites.keys()].join(', ')}, or none for the basic tier.`);
-if (options.remaining === true && (requested.length > 0 || options.all === true)) refuse('--remaining takes neither a suite nor --all.');
-if (options.ci === true && (requested.length > 0 || (options.all ?? options.remaining ?? options.full ?? base) !== undefined))
-  refuse('--ci is a fixed selection, and takes no suite, --all, --remaining, --full or --changed.');
-if (options.step.length > 0 && (!requested.includes('journeys') || base !== undefined))
+if (options.remaining === true && (involved.length > 0 || options.all === true)) refuse('--remaining takes no suite, file or --all.');
+if (options.ci === true && (involved.length > 0 || (options.all ?? options.remaining ?? options.full ?? base) !== undefined))
+  refuse('--ci is a fixed selection, and takes no suite, file, --all, --remaining, --full or --changed.');
+if (options.step.length > 0 && (!involved.includes('journeys') || base !== undefined))
   refuse('--step is an option of journeys, without --changed: regent test journeys --step local/job.');
 const unknownStep = options.step.find((name) => selectSteps([name]).length === 0);
 if (unknownStep !== undefined) refuse(`unknown step "${unknownStep}"; choose local, servers or one of ${stepNames.join(', ')}.`);
 const isFull = process.env['REGENT_TEST_FULL'] === '1';
-const isResumable = isFull && requested.length === 0 && base === undefined && options.ci !== true;
+const isResumable = isFull && involved.length === 0 && base === undefined && options.ci !== true;
 if (options.restart === true && !isResumable) refuse('--restart applies only to a run that resumes: regent test --all --full --restart.');
 const unknownFile = options.skip.find((file) => ![...suites.values()].some((suite) => filesOf(suite).includes(file)));
 if (unknownFile !== undefined)
   refuse(`--skip: "${unknownFile}" is not a test file; expected a path such as test/cluster/rig/routes.test.ts.`);
 
 const { seeds, from, seed, faults, strikes, size, trace } = options;
-if ((seeds ?? from ?? seed ?? faults ?? strikes ?? size ?? trace) !== undefined && requested.length > 0 && !requested.includes('sim'))
+if ((seeds ?? from ?? seed ?? faults ?? strikes ?? size ?? trace) !== undefined && involved.length > 0 && !requested.includes('sim'))
   refuse('--seeds, --from, --seed, --faults, --strikes, --size and --trace are options of sim: regent test sim --seeds 1000.');
 try {
   simOptions(options, process.env);
 } catch (error) {
   refuseOption(error);
 }
-if ((options.mesos ?? options['calico-bin']) !== undefined && !requested.includes('contract'))
+if ((options.mesos ?? options['calico-bin']) !== undefined && !involved.includes('contract'))
   refuse('--mesos and --calico-bin are options of contract: regent test contract --mesos URL.');
 const target = await contractTarget({ mesos: options.mesos, calicoBin: options['calico-bin'] }).catch(refuseOption);
 
@@ -144,9 +150,16 @@ const changed = base === undefined ? undefined : await Promise.try(changedFiles,
 if (changed?.length === 0) refuse(`no file has changed since ${base}; --since COMMIT compares with another commit.`, 0);
 const affected = changed && affectedBy(changed);
 const passed = resumable?.readPassed() ?? [];
+const tiers = selectTiers();
+const missing = involved.length === 0 && base === undefined ? missingPrivilege() : null;
+// Only the basic tier may pass without a cluster.
+if (missing !== null && tiers.some((tier) => tier !== 'basic'))
+  refuse(`these tests start clusters, which need ${missing}. \`./regent test\` runs tests that work here.`, 3);
 const selection: Selection = {
   named: requested,
-  tiers: selectTiers(),
+  files,
+  tiers,
+  ...(missing !== null && { missingPrivilege: missing }),
   isFull,
   skipped: options.skip,
   steps: affected?.steps ?? options.step,
@@ -176,10 +189,11 @@ for (const stream of [process.stdout, process.stderr]) stream.on('error', () => 
 
 const print = (text: string): void => void process.stdout.write(text);
 // With the options of sim, the simulator's output is what the user asks for.
-const isVerbose = options.verbose === true || (simArguments().length > 0 && requested.length > 0) || seed !== undefined;
+const isVerbose = options.verbose === true || (simArguments().length > 0 && involved.length > 0) || seed !== undefined;
 const phases = planRun(selection, { reports, isVerbose, contract, simArguments: simArguments() });
 const steps = phases.flat();
 if (passed.length > 0) print('Resuming: what passed in earlier attempts is left out.\n');
+if (missing !== null) print(`Skipping the real cluster, because it needs ${missing}.\n`);
 print(`The logs are in ${reports}.\n`);
 
 const unstarted = new Set<Step>(steps);

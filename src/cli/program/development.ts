@@ -11,7 +11,7 @@ export function addDevelopmentCommands(program: Command, act: Act): void {
     .argument(
       '[suite...]',
       'unit, python, scripts, contract, mutants, model, lab, sim, package, journeys, rig, attacks, hosts, browser, compat, soak, ' +
-        'engines, vm (default: the basic tier; `--all`: all but the last four); ' +
+        'engines, vm (default: the basic tier; `--all`: all but the last four), or the path of a test file; ' +
         'the three-server scenarios are separate: `npm run soak`',
     )
     .addHelpText('after', '\nExample:\n  ./regent test unit')

@@ -1,8 +1,9 @@
 /** The checks that all of Regent's models share: readable event messages, and a generated page of all transitions. */
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
+import { test } from 'node:test';
 import type { AnyStateMachine } from 'xstate';
-import { describeModel, type ModelOptions, type Step } from '#model-tests';
+import { checkModel, describeModel, type ModelOptions, type Step } from '#model-tests';
 import { type EventCode, type EventFields, type RegentEvent } from '../../../src/domain/events/catalog.ts';
 
 /** The event types that end up in the event log. A failure that sends one of them counts as reported. */
@@ -41,9 +42,19 @@ function emptyFields(context: object): readonly string[] {
 /** The `maxTimings` of the large models, which bounds their running time. */
 export const fewTimings = 1;
 
+/** Checks the invariants on the states closest to the start, and on a few random walks. This need not take every transition. */
+function describeSmallModel(machine: AnyStateMachine, options: ModelOptions): void {
+  test(`${machine.id}: the invariants hold at a small bound`, () => {
+    const { counterexamples, states } = checkModel(machine, { ...options, maxStates: 100, walks: { count: 5, length: 80 } });
+    assert.deepEqual(counterexamples, []);
+    assert.ok(states > 1, 'the search has not left the initial state');
+  });
+}
+
 /** Registers the model tests of one statechart. */
 export function describeStatechart(machine: AnyStateMachine, { shape, laws, ...options }: ModelOptions): void {
-  describeModel(machine, {
+  const describe = process.env['REGENT_TEST_SMALL_MODELS'] === '1' ? describeSmallModel : describeModel;
+  describe(machine, {
     ends: [],
     spawned: () => [],
     tells: ({ told }) => told.some(({ type }) => loggedTypes.has(type)),

@@ -12,15 +12,17 @@ export interface Area {
 }
 
 const tutorial = (title: string): ClusterCase => ({ file: 'test/browser/cluster.test.ts', title });
+const teamTutorial = (title: string): ClusterCase => ({ file: 'test/browser/team-tutorial.test.ts', title });
+const smoke = (title: string): ClusterCase => ({ file: 'test/cluster/rig/smoke.test.ts', title });
 const operator = (title: string): ClusterCase => ({ file: 'test/cluster/rig/operator.test.ts', title });
 
 export const areas = {
   failover: {
     commands: ['up', 'status', 'verify', 'chaos'],
     paths: /^src\/(machines|actors|verify)\/|failover|failsafe|rig\/cluster/,
-    cases: [tutorial('a cell that follows the tutorial survives'), tutorial('C1 to C9 hold')],
+    cases: [tutorial('a cell that follows the tutorial survives'), smoke('C1 to C9 hold')],
   },
-  'Mesos and Calico': { commands: [], paths: /mesos|calico|felix|cni|zookeeper/, cases: [tutorial('C1 to C9 hold')] },
+  'Mesos and Calico': { commands: [], paths: /mesos|calico|felix|cni|zookeeper/, cases: [smoke('C1 to C9 hold')] },
   gateway: { commands: ['gateway', 'token'], paths: /gateway/, cases: [operator('the token logs in at the gateway')] },
   notebooks: {
     commands: [],
@@ -31,7 +33,7 @@ export const areas = {
   storage: {
     commands: [],
     paths: /storage|share|brick|heal\b|gluster|name-cache|volfile|client_watch|relayed-client/,
-    cases: [tutorial('C1 to C9 hold'), 'servers/power-cut', 'servers/stale-reads'],
+    cases: [smoke('C1 to C9 hold'), 'servers/power-cut', 'servers/stale-reads'],
   },
   inspector: {
     commands: ['inspect', 'history'],
@@ -56,9 +58,17 @@ export const areas = {
   },
   jobs: { commands: ['jobs'], paths: /\b(jobs?|reports)\b/, cases: ['local/job'] },
   "notebooks' secrets": { commands: ['secrets'], paths: /secret/, cases: ['local/secrets', 'local/restore'] },
-  notifications: { commands: ['notify'], paths: /notify|notification/, cases: ['local/notifications'] },
+  notifications: {
+    commands: ['notify'],
+    paths: /notify|notification/,
+    cases: ['local/notifications', teamTutorial('with the database stopped and the daemon killed')],
+  },
   'rolling changes': { commands: ['apply'], paths: /apply|rollout|changes/, cases: ['local/apply'] },
-  egress: { commands: [], paths: /egress/, cases: ['local/egress', 'local/database', 'servers/egress'] },
+  egress: {
+    commands: [],
+    paths: /egress/,
+    cases: ['local/egress', 'local/database', 'servers/egress', teamTutorial('an editor schedules a notebook')],
+  },
   'quorum loss': {
     commands: ['recover', 'snapshot'],
     paths: /quorum|recover|snapshot|membership|etcd/,

@@ -45,7 +45,7 @@ function referencesOf(file: string): readonly string[] {
 }
 
 /** Returns a test file and the files that it uses. For a test with a cluster, only test code counts. */
-function dependenciesOf(test: string): ReadonlySet<string> {
+export function dependenciesOf(test: string): ReadonlySet<string> {
   const found = new Set([test]);
   for (const file of found) for (const path of referencesOf(file)) if (!needsCluster.test(test) || !product.test(path)) found.add(path);
   return found;

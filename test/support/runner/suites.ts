@@ -17,6 +17,8 @@ export interface Suite extends Pick<ScheduledStep, 'mode'> {
   readonly borrowed?: readonly string[];
   /** The files that belong to the basic tier. Default: none. */
   readonly basic?: RegExp;
+  /** Other files that the basic tier runs at a small bound. The later tiers run them completely. */
+  readonly bounded?: RegExp;
   /** The other files that CI runs. Default: none. */
   readonly ci?: RegExp;
   /** The suite belongs to no tier, and runs only if it is named. */
@@ -32,10 +34,12 @@ export interface Suite extends Pick<ScheduledStep, 'mode'> {
 }
 
 const everyFile = /./;
+/** The decision logic and the formats. Most of the other unit tests start programs or wait for real timers. */
+const fastUnitTests = /^test\/unit\/(actors|adapters\/store|api|daemon|domain|gateway|machines|protocols\/(?!cni))/;
 /** What the journeys cannot show: that the simulator and the stand-ins match the real programs, and the gateway's and store's edge cases. */
 const contractsInCi = /^test\/contract\/((ports|store|gateway|backup)\/|(api|mesos|mesos-client|cni|calico-datastore|notifications)\.test)/;
 /** The notebook features that guard the user's files. */
-const featuresInCi = /^test\/jupyter\/features\/(versions|versions-store|share-lookups|outputs)\.test/;
+const featuresInCi = /^test\/jupyter\/features\/(versions|versions-store|share-lookups)\.test/;
 /** These tests spend half of their time waiting for timers and other programs. */
 const quick = { concurrency: 2 * availableParallelism(), timeoutMs: 120_000, mode: 'alone' } as const;
 /** Not in the background, where their downloads would time out and their disk writes would stall a cluster. */
@@ -47,10 +51,10 @@ const withClusters = { concurrency: 1, timeoutMs: 60 * 60_000, mode: 'shared' } 
 
 /** In the order in which they run. */
 export const suites: ReadonlyMap<string, Suite> = new Map<string, Suite>([
-  ['unit', { ...quick, folders: ['unit'], basic: everyFile }],
-  // pytest finds these tests itself. Its marker `slow` separates the tiers.
+  ['unit', { ...quick, folders: ['unit'], basic: fastUnitTests, ci: everyFile }],
+  // pytest finds these tests itself. pytest-step.ts selects them for each tier.
   ['python', { ...quick, folders: [] }],
-  ['scripts', { ...installing, folders: ['scripts'], basic: everyFile }],
+  ['scripts', { ...installing, folders: ['scripts'], ci: everyFile }],
   ['package', { ...installing, folders: ['package'] }],
   // More containers at once would starve their kernels.
   [
@@ -66,15 +70,14 @@ export const suites: ReadonlyMap<string, Suite> = new Map<string, Suite>([
   // `--full` adds this suite to the remaining tier. Building its image alone takes longer than CI can spare.
   ['compat', { folders: ['jupyter/compat'], concurrency: 1, timeoutMs: 60 * 60_000, mode: 'alone', isOptional: true }],
   ['mutants', { ...quick, folders: ['model/mutants'], timeoutMs: 900_000 }],
-  ['model', { ...cpuBound, folders: ['model/statecharts'], basic: everyFile }],
+  ['model', { ...cpuBound, folders: ['model/statecharts'], basic: /\/structure\.test/, bounded: /\/(?!model-tests)[^/]+$/, ci: everyFile }],
   ['lab', { ...cpuBound, folders: ['model/labs'] }],
   [
     'sim',
     {
       ...cpuBound,
       folders: ['model/sim'],
-      basic: /\/(cut-off|forming|headline|latency)\.test/,
-      ci: /\/(determinism|found|incidents|jobs|quorum-loss|rollout)\.test/,
+      ci: /\/(cut-off|determinism|forming|found|headline|incidents|jobs|latency|quorum-loss|rollout)\.test/,
     },
   ],
   // Three servers leave no CPU time for background steps.
@@ -85,6 +88,7 @@ export const suites: ReadonlyMap<string, Suite> = new Map<string, Suite>([
     {
       ...withClusters,
       folders: ['cluster/rig'],
+      basic: /\/smoke\.test/,
       ci: /\/operator\.test/,
       parallel: /\/(brick-crash|stuck-heal|felix|data-folders|notebook-dir|packet-rules|routes|server-forwarding|(share|name)-cache)\.test/,
     },
@@ -93,7 +97,13 @@ export const suites: ReadonlyMap<string, Suite> = new Map<string, Suite>([
   ['hosts', { ...withClusters, folders: ['servers/hosts'] }],
   [
     'browser',
-    { ...withClusters, folders: ['browser'], basic: /\/cluster\.test/, parallel: /(?<!\/cluster|\/team-tutorial)\.test/, mode: 'alone' },
+    {
+      ...withClusters,
+      folders: ['browser'],
+      ci: /\/(cluster|team-tutorial)\.test/,
+      parallel: /(?<!\/cluster|\/team-tutorial)\.test/,
+      mode: 'alone',
+    },
   ],
   ['soak', { ...withClusters, folders: ['servers/soak'], mode: 'alone', isOptional: true }],
   [

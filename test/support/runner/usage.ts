@@ -2,12 +2,12 @@
 import { stepNames } from '../journey-steps.ts';
 import { suites } from './suites.ts';
 
-export const usage = `Usage: regent test [suite …]
+export const usage = `Usage: regent test [suite or file …]
 
-Without a suite, runs the basic tier: type checks, lint, the unit, Python and model tests, some simulations, and one real
-cluster with JupyterLab in Chromium.
+Without a suite or file, runs the basic tier: the fast unit and Python tests, the models at a small bound, a few
+simulations, and one real cluster. Without the privileges for a cluster, it runs the rest.
 
-  --ci            what CI adds to the basic tier: the journeys, and a fixed part of the other suites
+  --ci            what CI adds to the basic tier: static checks, the journeys, and a fixed part of the other suites
   --all           every suite except compat, soak, engines and vm
   --remaining     what --all adds to the basic tier
   --skip FILE     leave out a test file, given relative to the checkout; repeatable
@@ -49,6 +49,7 @@ Options for sim:
 
 Examples:
   ./regent test unit sim
+  ./regent test test/unit/util/lock.test.ts
   ./regent test --changed
   ./regent test journeys --step local/job
   ./regent test contract

@@ -4,16 +4,18 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { makeProgram } from '../../../src/cli/main.ts';
+import { tryRead } from '../../../src/util/files.ts';
 import { installationRoot } from '../../../src/util/installation.ts';
-import { journeyFileOf, stepNames } from '../../support/journey-steps.ts';
+import { journeyFileOf, stepNames, stepsInCi } from '../../support/journey-steps.ts';
 import { areas, type Area } from '../../support/runner/areas.ts';
+import { dependenciesOf } from '../../support/runner/changed.ts';
 import { planRun } from '../../support/runner/plan.ts';
+import { pythonRegressions, regressions } from '../../support/runner/regressions.ts';
+import { testFilesOf } from '../../support/runner/test-files.ts';
 
 const read = (file: string): string => readFileSync(join(installationRoot, file), 'utf8');
 const options = { reports: '/reports', isVerbose: false, simArguments: [], contract: { files: /./, env: {} } };
-const ciArguments = planRun({ named: [], tiers: ['basic', 'ci'], isFull: false, skipped: [] }, options)
-  .flat()
-  .flatMap(({ args }) => args);
+const ciFiles = testFilesOf(planRun({ named: [], tiers: ['basic', 'ci'], isFull: false, skipped: [] }, options).flat());
 
 const commandsWithoutArea = {
   'need no cluster': ['init', 'image', 'completion', 'demo', 'lab', 'test', 'statecharts', 'settings'],
@@ -29,10 +31,10 @@ test('CI runs the basic tier and then --ci, with no other option and no look at 
 
 for (const [name, { cases }] of Object.entries<Area>(areas))
   test(`CI tests the area "${name}" on a real cluster`, () => {
-    assert.notEqual(cases.length, 0);
+    assert.ok(cases.some((each) => typeof each !== 'string' || stepsInCi.includes(each)));
     for (const each of cases) {
       const file = typeof each === 'string' ? journeyFileOf(each) : each.file;
-      assert.ok(ciArguments.includes(file), `CI does not run ${file}`);
+      assert.ok(ciFiles.includes(file), `CI does not run ${file}`);
       if (typeof each === 'string') assert.ok(stepNames.includes(each), `there is no step ${each}`);
       else
         assert.match(
@@ -42,6 +44,20 @@ for (const [name, { cases }] of Object.entries<Area>(areas))
         );
     }
   });
+
+// Node passes a file in which no title matches.
+test('every listed regression test exists, and CI runs it once', () => {
+  for (const [file, titles] of regressions) {
+    assert.equal(ciFiles.filter((each) => each === file).length, 1, file);
+    const sources = [...dependenciesOf(file)].filter((path) => /^test\/.*\.ts$/.test(path));
+    const text = sources.map((path) => tryRead(join(installationRoot, path))).join('\n');
+    for (const title of titles)
+      assert.ok(new RegExp(`\\b(test|describe)\\(\\s*['"\`]${RegExp.escape(title)}`).test(text), `${file} has no regular test "${title}"`);
+    const wrapper = /^else\b.*?\btest\('([^']+)/ms.exec(read(file))?.[1];
+    assert.ok(wrapper === undefined || titles.includes(wrapper), `${file} also needs the title "${wrapper}"`);
+  }
+  for (const [file = '', name] of pythonRegressions.map((id) => id.split('::'))) assert.ok(read(file).includes(`def ${name}(`), name);
+});
 
 test('the journeys declare every step, in order', () => {
   const files = [...new Set(stepNames.map(journeyFileOf))];

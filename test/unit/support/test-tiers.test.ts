@@ -1,9 +1,12 @@
 import assert from 'node:assert/strict';
+import { spawnSync } from 'node:child_process';
 import { globSync } from 'node:fs';
+import { join } from 'node:path';
 import { test } from 'node:test';
 import { installationRoot } from '../../../src/util/installation.ts';
 import { selectSteps } from '../../support/journey-steps.ts';
 import { describeOmissions, planRun, type Selection } from '../../support/runner/plan.ts';
+import { findTestFile, neededSuites, testFilesOf } from '../../support/runner/test-files.ts';
 
 const selection = (changes: Partial<Selection>): Selection => ({ named: [], tiers: ['basic'], isFull: false, skipped: [], ...changes });
 
@@ -11,17 +14,16 @@ function stepsOf(changes: Partial<Selection>, simArguments: readonly string[] = 
   return planRun(selection(changes), { reports: '/reports', isVerbose: false, simArguments, contract: { files: /./, env: {} } }).flat();
 }
 
-const filesOf = (changes: Partial<Selection>): string[] =>
-  stepsOf(changes)
-    .flatMap(({ args }) => args.filter((argument) => argument.endsWith('.test.ts')))
-    .toSorted();
+const filesOf = (changes: Partial<Selection>): string[] => testFilesOf(stepsOf(changes)).toSorted();
+
+const namesOf = (changes: Partial<Selection>): string[] => stepsOf(changes).map(({ name }) => name);
 
 const filesExcept = (folders: string): string[] =>
   globSync('test/**/*.test.ts', { cwd: installationRoot, exclude: [`test/*/{${folders}}/**`, 'test/fixtures/**'] }).toSorted();
 
 test('the two tiers run every file of the regular suites exactly once', () => {
   const expected = filesExcept('compat,soak,engines,vm');
-  assert.deepEqual([...filesOf({}), ...filesOf({ tiers: ['remaining'] })].toSorted(), expected);
+  assert.deepEqual([...new Set([...filesOf({}), ...filesOf({ tiers: ['remaining'] })])].toSorted(), expected);
   assert.deepEqual(filesOf({ tiers: ['basic', 'remaining'] }), expected);
   assert.deepEqual(filesOf({ tiers: ['basic', 'remaining'], isFull: true }), filesExcept('soak,engines,vm'));
 });
@@ -34,13 +36,52 @@ test('no step and no report occurs in both tiers', () => {
   assert.ok(steps.some(({ name }) => name === 'simulation runs'));
 });
 
-test('the basic tier has the static checks, the tests without a cluster, and one cluster', () => {
-  const names = stepsOf({}).map(({ name }) => name);
-  for (const name of ['typecheck', 'lint', 'unit', 'python', 'scripts', 'model+sim']) assert.ok(names.includes(name), name);
-  assert.deepEqual(
-    filesOf({}).filter((file) => /^test\/(cluster|servers|jupyter|browser|contract)\//.test(file)),
-    ['test/browser/cluster.test.ts'],
-  );
+test('the basic tier has quick tests, a small model of every statechart, and one cluster', () => {
+  assert.deepEqual(namesOf({}), ['node image', 'python', 'model', 'simulation runs', 'unit', 'rig']);
+  assert.deepEqual(neededSuites(stepsOf({})).toSorted(), ['cluster', 'model', 'python', 'unit']);
+  for (const file of globSync('*.machine.ts', { cwd: join(installationRoot, 'src/machines') }))
+    assert.ok(filesOf({}).includes(`test/model/statecharts/${file.replace('.machine', '.test')}`), file);
+});
+
+test('without a privilege, the basic tier leaves out only its cluster, and says why', () => {
+  assert.deepEqual(namesOf({ missingPrivilege: 'root' }), ['python', 'model', 'simulation runs', 'unit']);
+  assert.match(describeOmissions(selection({ missingPrivilege: 'root' })).join('\n'), /^The real cluster .*: it needs root$/m);
+});
+
+test('without a privilege, --ci fails', () => {
+  const run = [process.execPath, 'test/support/run.ts', '--ci'];
+  const unprivileged = process.getuid?.() === 0 ? ['setpriv', '--bounding-set=-sys_admin', '--inh-caps=-sys_admin', ...run] : run;
+  const { status, stderr } = spawnSync('env', unprivileged, { cwd: installationRoot, encoding: 'utf8', timeout: 60_000 });
+  assert.match(stderr, /start clusters, which need /);
+  assert.equal(status, 3);
+});
+
+test('CI has the static checks, coverage, every unit test and the complete models', () => {
+  const steps = stepsOf({ tiers: ['ci'] });
+  for (const name of ['typecheck', 'typecheck of the page', 'lint', 'unused code', 'format'])
+    assert.ok(namesOf({ tiers: ['ci'] }).includes(name), name);
+  assert.ok(steps.some(({ args }) => args.includes('--cov')));
+  assert.ok(steps.every(({ env }) => env?.['REGENT_TEST_SMALL_MODELS'] === undefined));
+  const inCi = new Set(filesOf({ tiers: ['basic', 'ci'] }));
+  for (const file of filesOf({ named: ['unit', 'scripts', 'model'] })) assert.ok(inCi.has(file), file);
+});
+
+test('a named file runs alone and once, with the tools of its suite', () => {
+  const [unit, borrowed] = ['test/unit/util/lock.test.ts', 'test/servers/hosts/deploy.test.ts'];
+  assert.deepEqual(namesOf({ files: [unit] }), ['unit']);
+  assert.deepEqual(namesOf({ files: ['test/model/sim/found.test.ts'] }), ['sim']);
+  assert.deepEqual(filesOf({ files: [unit, borrowed, unit] }), [borrowed, unit]);
+  assert.deepEqual(filesOf({ named: ['lab'], files: [unit] }), [...filesOf({ named: ['lab'] }), unit]);
+  assert.deepEqual(neededSuites(stepsOf({ files: [borrowed, 'image/python/tests/test_imports.py'] })), ['hosts', 'python']);
+});
+
+test('a file is found from the working folder or the checkout, and any other argument is refused', () => {
+  const file = 'test/unit/util/lock.test.ts';
+  for (const name of [file, './util/lock.test.ts', join(installationRoot, file)])
+    assert.equal(findTestFile(name, join(installationRoot, 'test/unit')), file);
+  assert.throws(() => findTestFile('units'), /unknown suite "units"/);
+  assert.throws(() => findTestFile('test/unit/absent.test.ts'), /does not exist/);
+  for (const name of ['test/unit', 'test/support/run.ts']) assert.throws(() => findTestFile(name), /is not a test file/);
 });
 
 test('a named suite runs completely, and --seed runs only that simulation', () => {
@@ -53,7 +94,7 @@ test('a named suite runs completely, and --seed runs only that simulation', () =
 
 test('the summary names what did not run, and how to run it', () => {
   assert.deepEqual(describeOmissions(selection({})), [
-    "The journeys and CI's other tests: ./regent test --ci",
+    'The static checks, the complete models, Chromium and the journeys: ./regent test --ci',
     `${filesOf({ tiers: ['remaining'] }).length - filesOf({ tiers: ['ci'] }).length} files that CI leaves out: ./regent test --all`,
     'The slow cases of each suite: add --full',
     'compat, soak, engines, vm: ./regent test SUITE',
@@ -89,7 +130,7 @@ test('a resumed run has only what has not passed, and the images for it', () => 
   const passed = [...filesOf(full), ...stepsOf(full).map(({ name }) => name)].filter((name) => !left.includes(name));
   assert.deepEqual(
     stepsOf({ ...full, passed }).map(({ name }) => name),
-    ['lint', 'images', 'rig'],
+    ['images', 'lint', 'rig'],
   );
   assert.deepEqual(filesOf({ ...full, passed }), left.slice(1));
 });

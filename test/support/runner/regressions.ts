@@ -1,0 +1,41 @@
+/** The shortest tests of faults that lost data or gave access, from files that CI does not run with their suites. */
+
+/**
+ * For each file under test/, the beginnings of the titles of its tests or `describe` blocks. A file that runs itself again in a namespace
+ * also needs the title of the test that does so. The files run in parallel, so they must not start a cluster.
+ */
+const titlesByFile: Readonly<Record<string, readonly string[]>> = {
+  'cluster/attacks/egress': ['routed egress on'],
+  'cluster/attacks/logins': ['attacks on logins'],
+  'cluster/rig/name-cache': ["reads another client's last write under a lock"],
+  'cluster/rig/notebook-dir': ['a folder is refused if it holds a file that root uses', "the share's notebooks return after a crash"],
+  'cluster/rig/server-forwarding': ["routes only the cluster's traffic"],
+  'cluster/rig/share-cache': ['a brick that missed changes causes no stale read'],
+  'cluster/rig/stale-reads': ["synced data is read after the writer's host is lost", 'a heal keeps a synced write'],
+  'contract/calico-isolation': ['an unlabelled endpoint is reported as open', 'an address alone does not identify an endpoint'],
+  'contract/clean-brick': ['at any step, the brick cleanup'],
+  'contract/mesos-credentials': ["refuses the agents' principal everywhere else"],
+  'jupyter/features/kernels': [
+    'kernels in real containers',
+    'cells run once and in order although their client closes at once',
+    'a terminal gets what arrived before its client closed',
+    'a terminal gets the input of a client that left before it was attached',
+  ],
+  'jupyter/features/outputs': ['kept outputs in real containers', 'outputs'],
+  'jupyter/features/share-errors': ['one failed lookup on the share'],
+};
+
+/** The titles by the file's path in the checkout. */
+export const regressions: ReadonlyMap<string, readonly string[]> = new Map(
+  Object.entries(titlesByFile).map(([name, titles]) => [`test/${name}.test.ts`, titles]),
+);
+
+/** These files start first, so that the others run while they wait. */
+export const longestRegressions = /\/(outputs|stale-reads)\.test/;
+
+/** pytest's node ids of such tests that have the marker `slow`. */
+export const pythonRegressions: readonly string[] = [
+  'checkpoint/test_failures.py::test_an_outage_of_the_share_during_a_save_keeps_the_saved_values',
+  'checkpoint/test_releases.py::test_a_frame_that_pandas_2_saved_is_right_in_pandas_3_or_has_a_reason',
+  'packages/test_packages.py::test_a_backup_fails_if_it_misses_the_manifest',
+].map((id) => `image/python/tests/${id}`);
