@@ -5,6 +5,7 @@ import itertools
 import os
 import time
 from contextlib import contextmanager, suppress
+from pathlib import Path
 from unittest.mock import patch
 
 import pytest
@@ -33,6 +34,23 @@ async def test_a_store_of_release_0_4_opens_with_the_first_checkpoint_that_it_le
     await manager.restore("a.ipynb")
     assert b"saved" in sh("cat a.ipynb")
     assert await manager.revert("a.ipynb") == b"first"
+
+
+async def test_a_remount_closes_the_log_of_saves_and_the_next_save_opens_another(manager, volume):
+    def open_files():
+        return [path for link in Path("/proc/self/fd").iterdir() if (path := link.resolve()).is_relative_to(volume)]
+
+    handlers = []
+    with patch("regent_jupyter.container.remount.after_each_remount", handlers.append), patch("regent_jupyter.versions.upkeep._run"):
+        manager.history.start_upkeep()
+    await manager.write("a", b"before")
+    assert len(open_files()) == 1
+    for handler in handlers:
+        handler()
+    assert open_files() == []
+    await manager.write("b", b"after")
+    sh("rm a b")
+    assert [await manager.contents(path) for path in "ab"] == [[b"before"], [b"after"]]
 
 
 async def test_an_unreadable_replaced_file_blocks_no_other_and_is_stored_once_it_has_healed(manager):

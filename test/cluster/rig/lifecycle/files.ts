@@ -128,6 +128,11 @@ export function fileTests(): void {
       // The job has a mapping only: no descriptor and no working directory on the share.
       type('cp /bin/sleep job; (cd /; exec "$OLDPWD/job" 600) &');
       await until('the job runs', async () => (await sh(leader, 'pidof job || true')) !== '', 20_000, 100);
+      // A save leaves Jupyter's log of earlier versions open.
+      const save = (content: string): Promise<unknown> => api(world, 'PUT', 'contents/log.txt', { type: 'file', format: 'text', content });
+      await save('before');
+      const jupyterPid = (): Promise<string> => sh(leader, 'pgrep -of "regent_standby[.]py"');
+      const pidBefore = await jupyterPid();
 
       const { cluster } = readClusterFiles(name);
       for (const { service } of shareClients(cluster))
@@ -146,6 +151,10 @@ export function fileTests(): void {
       const { warnings } = JSON.parse((await tryRegent('verify', '--json')).stdout) as { warnings: string[] };
       assert.equal(warnings.length, 1, warnings.join('\n'));
       assert.match(warnings.join(), /\('job'\) lost access/);
+      assert.equal(await jupyterPid(), pidBefore, 'Jupyter was restarted');
+      await save('after the remount');
+      await sh(leader, 'printf overwritten > log.txt');
+      assert.match(JSON.stringify(await api(world, 'GET', 'regent/versions?path=log.txt')), /"bytes":17\b/);
     });
 
     // The standby that takes over, and its spare kernel, were started before the remount above.

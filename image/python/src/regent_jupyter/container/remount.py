@@ -3,7 +3,7 @@ Recovers running processes after the share was remounted.
 
 IPython and login shells re-enter their working directory and keep their state. Open or mapped files cannot be moved to the new mount, so a
 kernel, Jupyter server or kernel supervisor that has any is killed and restarted. Other processes are only reported, because
-nothing would restart them.
+nothing would restart them. Jupyter closes its own log of saves in time (versions/upkeep.py).
 """
 
 import importlib
@@ -27,7 +27,9 @@ KERNEL_ARGUMENT = b"/run/regent/jupyter/kernel-"
 JUPYTER_ARGUMENT = b"\0/usr/lib/regent/python/regent_standby.py\0--config="
 
 
-def _after_each_remount(recover: Callable[[], None]) -> None:
+def after_each_remount(recover: Callable[[], None]) -> None:
+    """Calls `recover` in a thread after every change of the mounts, once the share is mounted."""
+
     def watch() -> None:
         with open(MOUNTINFO, "rb") as mountinfo:
             changes = select.poll()
@@ -58,7 +60,7 @@ def _reenter_working_directory() -> None:
 
 
 def load_ipython_extension(_shell: object) -> None:
-    _after_each_remount(_reenter_working_directory)
+    after_each_remount(_reenter_working_directory)
 
 
 def watch_container(log: logging.Logger) -> None:
@@ -78,7 +80,7 @@ def watch_container(log: logging.Logger) -> None:
             with suppress(OSError):
                 _restart_or_report(process, log.warning)
 
-    _after_each_remount(recover)
+    after_each_remount(recover)
 
 
 def _restart_or_report(process: StaleProcess, warn: Callable[[str], None]) -> None:

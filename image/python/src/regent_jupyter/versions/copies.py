@@ -92,7 +92,7 @@ class Copies:
             return [log for log in logs if not self._log or log != self._log.name]
 
     def forget_log(self) -> None:
-        """Closes the open log and forgets the latest copies, because the store may have been removed."""
+        """Closes the open log and forgets the latest copies, because the store may have been removed, or its mount may have died."""
         with self._lock:
             self._close()
             self.forget_latest()

@@ -5,6 +5,7 @@ import time
 from collections.abc import Callable
 from contextlib import suppress
 
+from regent_jupyter.container import remount
 from regent_jupyter.container.settings import versions_bytes
 from regent_jupyter.contents.staging import RETAIN_S
 from regent_jupyter.contents.trees import status_of
@@ -19,6 +20,8 @@ WALK_PAUSE_FACTOR = 50
 
 
 def start(store: Store, changed: threading.Event, settle_deletions: Callable[[], object]) -> None:
+    # A Jupyter that keeps a file open on the old mount is restarted. The next save opens a new log.
+    remount.after_each_remount(store.copies.forget_log)
     threading.Thread(target=_run, args=(store, changed, settle_deletions), daemon=True).start()
 
 
