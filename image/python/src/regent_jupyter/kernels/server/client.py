@@ -7,7 +7,7 @@ import asyncio
 import itertools
 import sys
 import uuid
-from contextlib import closing, suppress
+from contextlib import suppress
 from functools import cached_property
 from typing import Any, override
 
@@ -19,10 +19,11 @@ from traitlets import default
 
 from regent_jupyter.container.tasks import spawn
 
-from ..link import Json, Link
+from ..link import Json
+from .attachment import Attachment, Input, ReplacedError
 from .registry import registry
+from .undelivered import kernel_errors
 
-RETRY_S = 0.2
 # Like a kernel's own socket, the relay drops broadcasts that a client leaves unread.
 MOST_UNREAD_BROADCASTS = 100_000
 
@@ -36,8 +37,13 @@ class SocketRelay:
         self._kernel_id = kernel_id
         self._session = session
         self._sockets: dict[str, zmq.asyncio.Socket] = {}
-        self._inputs: asyncio.Queue[tuple[str, list[bytes]]] = asyncio.Queue()
+        # A supervisor remembers a limited number of clients. With a new name for each, an extension that polls would displace the pages.
+        name = next(name for n in itertools.count() if (kernel_id, name := f"extension-{n}") not in _names_in_use)
+        _names_in_use.add((kernel_id, name))
+        self._request: Json = {"client": name, "owner": name, "stream": None, "position": sys.maxsize}
+        self._attachment = Attachment(kernel_id, self._request)
         self._tasks = [spawn(self._stay_attached())]
+        self._tasks[0].add_done_callback(lambda _: spawn(self._finish()))
 
     def connect(self, channel: str) -> zmq.asyncio.Socket:
         """Returns the client's end of a channel."""
@@ -49,7 +55,7 @@ class SocketRelay:
         ours.bind(address)
         theirs.connect(address)
         self._sockets[channel] = ours
-        self._tasks.append(spawn(self._read(channel, ours)))
+        self._tasks.append(spawn(self._read(ours)))
         return theirs
 
     def close(self) -> None:
@@ -58,50 +64,55 @@ class SocketRelay:
         for socket in self._sockets.values():
             socket.close()
 
-    async def _read(self, channel: str, socket: zmq.asyncio.Socket) -> None:
+    def take_inputs(self) -> None:
+        """Moves what the client has sent from the sockets to the outbox."""
+        for channel, socket in self._sockets.items():
+            with suppress(zmq.Again):
+                while not socket.closed:
+                    # With this flag, the future is already done.
+                    frames = asyncio.ensure_future(socket.recv_multipart(zmq.DONTWAIT)).result()
+                    self._attachment.send(Input({"channel": channel}, frames[frames.index(DELIM) + 2 :]))
+
+    async def _read(self, socket: zmq.asyncio.Socket) -> None:
         while True:
-            frames = await socket.recv_multipart()
-            self._inputs.put_nowait((channel, frames[frames.index(DELIM) + 2 :]))
+            await socket.poll()
+            self.take_inputs()
 
     async def _stay_attached(self) -> None:
-        # A supervisor remembers a limited number of clients. With a new name for each, an extension that polls would displace the pages.
-        name = next(name for n in itertools.count() if (self._kernel_id, name := f"extension-{n}") not in _names_in_use)
-        _names_in_use.add((self._kernel_id, name))
-        request: Json = {"client": name, "owner": name, "stream": None, "position": sys.maxsize}
-        try:
-            while self._kernel_id in registry.records:
-                with suppress(OSError), closing(await registry.attach(self._kernel_id, request)) as link:
-                    await self._exchange(link, request)
-                await asyncio.sleep(RETRY_S)
-        finally:
-            _names_in_use.remove((self._kernel_id, name))
-            for task in self._tasks:
-                task.cancel()
+        while self._kernel_id in registry.records:
+            try:
+                while output := await self._attachment.receive():
+                    header, parts = output
+                    await self._deliver(header["channel"], parts)
+                    self._attachment.acknowledge(header["position"])
+            except ReplacedError:
+                self._request.update(stream=None, position=sys.maxsize)
+                await self._start_over(keeps_unsent=True)
+                continue
+            except OSError:
+                pass
+            await self._start_over(keeps_unsent=False)
 
-    async def _exchange(self, link: Link, request: Json) -> None:
-        """Keeps the position in `request`, from which the next link resumes."""
-        hello, _ = await link.receive()
-        request.update(stream=hello.get("stream"), position=hello.get("position", sys.maxsize))
-        if "stream" not in hello:
-            return
-        sending = spawn(self._send_inputs(link, hello["received"]))
-        try:
-            while True:
-                header, parts = await link.receive()
-                if "isClosed" in header:
-                    return
-                if socket := self._sockets.get(header["channel"]):
-                    with suppress(zmq.Again):
-                        await socket.send_multipart([DELIM, self._session.sign(parts[:4]), *parts], zmq.DONTWAIT)
-                request["position"] = header["position"]
-                link.send({"acknowledged": header["position"]})
-        finally:
-            sending.cancel()
+    async def _start_over(self, keeps_unsent: bool) -> None:
+        """Replaces the attachment, and answers its unconfirmed inputs with errors."""
+        unconfirmed, self._attachment = self._attachment.close(), Attachment(self._kernel_id, self._request)
+        failed: list[Input] = []
+        for item in unconfirmed:
+            (self._attachment.send if keeps_unsent and not item.was_sent else failed.append)(item)
+        for channel, parts in kernel_errors(failed):
+            await self._deliver(channel, parts)
 
-    async def _send_inputs(self, link: Link, received: int) -> None:
-        for number in itertools.count(received + 1):
-            channel, parts = await self._inputs.get()
-            link.send({"number": number, "channel": channel}, parts)
+    async def _deliver(self, channel: str, parts: list[bytes]) -> None:
+        if socket := self._sockets.get(channel):
+            with suppress(zmq.Again):
+                await socket.send_multipart([DELIM, self._session.sign(parts[:4]), *parts], zmq.DONTWAIT)
+
+    async def _finish(self) -> None:
+        for task in self._tasks:
+            task.cancel()
+        await self._attachment.flush()
+        self._attachment.close()
+        _names_in_use.remove((self._kernel_id, self._request["client"]))
 
 
 class RelayedClient(AsyncKernelClient):
@@ -137,5 +148,6 @@ class RelayedClient(AsyncKernelClient):
 
     @override
     def stop_channels(self) -> None:
+        self._relay.take_inputs()
         super().stop_channels()
         self._relay.close()

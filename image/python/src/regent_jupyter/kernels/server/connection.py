@@ -1,13 +1,14 @@
 """A kernel's WebSocket. Jupyter's own class still converts messages and limits their rate."""
 
-from contextlib import suppress
 from typing import Any, override
 
 from jupyter_server.services.kernels.connection.channels import ZMQChannelsWebsocketConnection
-from tornado.websocket import WebSocketClosedError
 
+from ..link import Json
+from .attachment import Input, until_reachable
 from .kernels import Channel
-from .relay import FINAL, Relay, until_reachable
+from .relay import Listener, Relay
+from .undelivered import kernel_errors
 
 UNSIGNED = [b"<IDS|MSG>", b""]
 
@@ -30,7 +31,6 @@ class Connection(ZMQChannelsWebsocketConnection):
         self._kernel = self.kernel_manager
         self.session.key = b""
         await until_reachable(self.kernel_id)
-        self._relay = Relay(self.websocket_handler, self.kernel_id)
 
     @override
     async def connect(self) -> None:  # pyright: ignore[reportIncompatibleMethodOverride]
@@ -38,19 +38,9 @@ class Connection(ZMQChannelsWebsocketConnection):
         self._subprotocol = self.websocket_handler.selected_subprotocol
         self.multi_kernel_manager.notify_connect(self.kernel_id)
         self._kernel.add_restart_callback(self.on_restart_failed, "dead")
-        hello = await self._relay.open()
-        if hello is None:
-            return
-        if "isReplaced" in hello:
-            self._announce_restart()
-            self.websocket_handler.close(FINAL)
-            return
-        # Without resume.js, a client that knew the lost kernel cannot be told from a new one.
-        is_unaware = hello["isNew"] and not self._relay.can_resume and self.websocket_handler.get_argument("session_id", "")
-        if is_unaware and self._kernel.provisioner.was_replaced:
-            self._announce_restart()
+        listener = Listener(self._on_attach, self._deliver, self._on_undelivered, self.on_kernel_restarted)
+        self._relay = Relay(self.websocket_handler, self.kernel_id, listener)
         self.channels = {name: Channel(name, self._relay.send) for name in ("iopub", "shell", "control", "stdin")}
-        self._relay.forward(self._deliver, lambda: None)
 
     @override
     def disconnect(self) -> None:  # pyright: ignore[reportIncompatibleMethodOverride]
@@ -62,16 +52,22 @@ class Connection(ZMQChannelsWebsocketConnection):
 
     @override
     def handle_incoming_message(self, incoming_msg: str) -> None:
-        self._relay.count_input()
-        try:
-            super().handle_incoming_message(incoming_msg)
-        except Exception as error:
-            # If the connection were closed, the page would send the same message again.
-            self.log.warning("Ignoring an invalid message for kernel %s: %r", self.kernel_id, error)
+        with self._relay.client_message():
+            try:
+                super().handle_incoming_message(incoming_msg)
+            except Exception as error:
+                # If the connection were closed, the page would send the same message again.
+                self.log.warning("Ignoring an invalid message for kernel %s: %r", self.kernel_id, error)
 
-    def _announce_restart(self) -> None:
-        with suppress(WebSocketClosedError):
+    def _on_attach(self, hello: Json) -> None:
+        # Without resume.js, a client that knew the lost kernel cannot be told from a new one.
+        is_unaware = hello["isNew"] and not self._relay.can_resume and self.websocket_handler.get_argument("session_id", "")
+        if is_unaware and self._kernel.provisioner.was_replaced:
             self.on_kernel_restarted()
+
+    def _on_undelivered(self, inputs: list[Input]) -> None:
+        for channel, parts in kernel_errors(inputs):
+            self._deliver(channel, parts, is_replayed=True)
 
     def _deliver(self, channel: str, parts: list[bytes], is_replayed: bool) -> None:
         self._is_replayed = is_replayed

@@ -10,7 +10,7 @@ from collections.abc import Callable, Sequence
 
 from regent_jupyter.container.tasks import Changes, spawn
 
-from ..link import Json, Link
+from ..link import Json
 from . import open_list, placement
 from .host import Host
 
@@ -164,9 +164,6 @@ class Registry:
         if host := self._host_of(hosted_id):
             return host
         raise ConnectionError(f"{hosted_id} was shut down")
-
-    async def attach(self, hosted_id: str, request: Json) -> Link:
-        return await (await self.until_reachable(hosted_id)).open("attach", {"id": hosted_id, **request})
 
     async def _open(self, root: str) -> None:
         self._reading = reading = spawn(self._read_list(root))

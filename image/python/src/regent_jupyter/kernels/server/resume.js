@@ -103,17 +103,18 @@
       this.#stream = stream;
       this.#position = position;
       this.#isAttached = true;
-      this.#failures = 0;
+      // A supervisor that has forgotten this page counts from zero again.
+      this.#confirmed = received;
+      if (!this.#closing) this.#failures = 0;
       for (const input of this.#outbox) this.#socket.send(input);
       if (this.#closing) this.#socket.close(this.#closing.code, this.#closing.reason);
     }
 
     async #onClose(event) {
-      // The server confirms a close only after it has read the inputs before it.
-      const isConfirmed = this.#closing && this.#isAttached && event.wasClean && event.code !== restartCode;
+      // A clean close proves only that Jupyter has read the inputs. The next connection reports which of them the supervisor has.
       this.#isAttached = false;
       const isRetrying = this.#failures > 0;
-      if (isConfirmed || !this.#needsConnection || event.code === finalCode || (isRetrying && (await this.#isRefused()))) {
+      if (!this.#needsConnection || event.code === finalCode || (isRetrying && (await this.#isRefused()))) {
         this.#end(event);
         return;
       }
@@ -131,7 +132,7 @@
     #end({ code, reason, wasClean }) {
       if (this.readyState === NativeSocket.CLOSED) return;
       this.readyState = NativeSocket.CLOSED;
-      this.dispatchEvent(new globalThis.CloseEvent('close', { code, reason, wasClean }));
+      this.dispatchEvent(new globalThis.CloseEvent('close', { code, reason, wasClean: wasClean && this.#outbox.length === 0 }));
     }
   }
   for (const name of ['CONNECTING', 'OPEN', 'CLOSING', 'CLOSED']) ResumingSocket.prototype[name] = NativeSocket[name];

@@ -9,16 +9,17 @@ from typing import Any, override
 import terminado.websocket
 from jupyter_server_terminals.handlers import TermSocket
 from jupyter_server_terminals.terminalmanager import TerminalManager
-from tornado.websocket import WebSocketClosedError
 
 from regent_jupyter.container.tasks import spawn
 
 from ..link import Json
+from .attachment import Input
 from .host import RefusedError
 from .open_list import terminal_record
 from .provisioner import additions
 from .registry import registry
-from .relay import FINAL, Relay
+from .relay import FINAL, Listener, Relay
+from .undelivered import TERMINAL_RESTARTED, terminal_notice
 
 
 class Terminal:
@@ -99,27 +100,15 @@ class TerminalSocket(TermSocket, WithoutLocalShell):  # pyright: ignore (its bas
     async def open(self, url_component: Any = None) -> None:  # pyright: ignore[reportIncompatibleMethodOverride]
         super().open(url_component)
         self.term_name = str(url_component)
-        self._relay = relay = Relay(self, terminal_record(self.term_name, {})["id"])
-        hello = await relay.open()
-        if hello is None:
-            return
-        if "isReplaced" in hello:
-            # JupyterLab reconnects as a new client.
-            self.close(FINAL)
-            return
-        if hello["isNew"] or not relay.can_resume:
-            # If `open` raises, Tornado discards the unread inputs of a client that has left.
-            with suppress(WebSocketClosedError):
-                self.send_json_message(["setup", {}])
-        relay.forward(lambda _channel, parts, _is_replayed: self.on_pty_read(parts[0].decode()), self._on_end)
+        listener = Listener(self._on_attach, self._on_output, self._on_undelivered, self._on_replace, self._on_shutdown)
+        self._relay = Relay(self, terminal_record(self.term_name, {})["id"], listener)
 
     @override
     async def on_message(self, message: Any) -> None:  # pyright: ignore[reportIncompatibleMethodOverride]
         if self._relay is None:
             return
-        self._relay.count_input()
         self._update_activity()
-        with suppress(ValueError):
+        with self._relay.client_message(), suppress(ValueError):
             match json.loads(message):
                 case ["stdin", str(text), *_]:
                     self._relay.send("stdin", [text.encode(errors="replace")])
@@ -131,6 +120,21 @@ class TerminalSocket(TermSocket, WithoutLocalShell):  # pyright: ignore (its bas
         if self._relay:
             self._relay.close()
 
-    def _on_end(self) -> None:
+    def _on_attach(self, _hello: Json) -> None:
+        if self._relay and not self._relay.is_resumed:
+            self.send_json_message(["setup", {}])
+
+    def _on_output(self, _channel: str, parts: list[bytes], _is_replayed: bool) -> None:
+        self.on_pty_read(parts[0].decode())
+
+    def _on_undelivered(self, inputs: list[Input]) -> None:
+        if typed := [item for item in inputs if item.header["channel"] == "stdin"]:
+            self.on_pty_read(terminal_notice(any(item.was_sent for item in typed)))
+
+    def _on_replace(self) -> None:
+        """JupyterLab then reconnects as a new client, without the page's outbox."""
+        self.on_pty_read(TERMINAL_RESTARTED)
+
+    def _on_shutdown(self) -> None:
         self.send_json_message(["disconnect", 1])
         self.close(FINAL)
