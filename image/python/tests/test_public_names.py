@@ -12,7 +12,7 @@ from support.installation import CHECKOUT, PROJECT, ROOTFS, SYSTEM_PYTHON, insta
 MODULES = "/usr/lib/regent/python"
 UNTIL_MAIN = Path(__file__).with_name("support") / "until_main.py"
 
-# What the pickles of 0.3.0 and 0.4.0 name in regent_checkpoint. A function has the number of arguments that they pass.
+# What stored pickles name in regent_checkpoint. A function has the number of arguments that they pass.
 PICKLED_CLASSES = ["records.Entry", "records.Head", "records.Snapshot"]
 PICKLED_FUNCTIONS = {
     "arrays.make_array": 5,
@@ -20,6 +20,8 @@ PICKLED_FUNCTIONS = {
     "arrays.set_attributes": 2,
     "arrays.set_index_references": 2,
     "arrays.set_items": 2,
+    "columns.make_column": 1,
+    "columns.make_frame": 2,
     "definitions.make_cached_function": 2,
     "definitions.make_class": 4,
     "definitions.make_function": 5,
@@ -29,6 +31,7 @@ PICKLED_FUNCTIONS = {
     "definitions.set_dictionary": 2,
     "definitions.set_enum": 2,
     "definitions.set_function": 2,
+    "pickling.make_container": 2,
     "pickling.make_dictionary_view": 2,
 }
 

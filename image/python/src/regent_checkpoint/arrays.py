@@ -5,15 +5,17 @@ import io
 import mmap
 import pickle
 import sys
-from collections.abc import Callable, Container
+from collections.abc import Callable
 from dataclasses import dataclass
-from functools import cache
+from functools import cache, partial
 from importlib import import_module
 from typing import Any, cast
 
 from . import upstream
+from .drafts import Recording
 from .namespace import ATOMS
 from .streams import ChunkWriter
+from .task import Task
 
 BATCH_ITEMS = 1 << 16
 PANDAS_PUBLIC_MODULES = ("pandas", "pandas.arrays")
@@ -26,23 +28,30 @@ class Memory:
 
     owner: Any
 
-    def reduce(self, stream: ChunkWriter) -> tuple:
+    def reduce(self, stream: Recording, task: Task) -> tuple:
         """Writes to `stream` in the order in which make_array() will read."""
         flat = _flatten(self.owner)
         layout = (self.owner.shape, self.owner.strides, self.owner.dtype, self.owner.flags.writeable)
+        task.headroom.account(self.owner, flat.nbytes)
         if not flat.dtype.hasobject:
             stream.write(flat.view("u1"))
-        elif ATOMS.issuperset(map(type, flat)):
-            # Batches keep millions of strings out of the pickler's memo.
-            for start in range(0, flat.size, BATCH_ITEMS):
-                stream.write(pickle.dumps(flat[start : start + BATCH_ITEMS].tolist()))
-        else:
-            return make_array, (None, *layout), flat.tolist(), None, None, set_items
+            return make_array, (stream, *layout)
+        task.allocate(flat.nbytes)
+        items = flat.tolist()
+        if not ATOMS.issuperset(map(type, items)):
+            return make_array, (None, *layout), items, None, None, set_items
+        stream.write_later(partial(_write_atoms, items), flat.nbytes)
         return make_array, (stream, *layout)
 
 
-def reduce_array(value: Any, stream: ChunkWriter, variables: Container[int]) -> Any:
-    """`variables` holds the ids of the namespace's values."""
+def _write_atoms(items: list, stream: ChunkWriter) -> None:
+    """Batches keep millions of strings out of the pickler's memo."""
+    for start in range(0, len(items), BATCH_ITEMS):
+        pickle.dump(items[start : start + BATCH_ITEMS], stream)
+
+
+def reduce_array(value: Any, stream: Recording, task: Task) -> Any:
+    """A view of another library's object, such as a tensor, becomes a copy."""
     numpy = sys.modules["numpy"]
     kind = type(value)
     owner, buffer = _find_owner(value)
@@ -53,13 +62,9 @@ def reduce_array(value: Any, stream: ChunkWriter, variables: Container[int]) -> 
     if isinstance(buffer, bytearray | array.array):
         owner = buffer
     elif not _is_supported(value, owner):
-        if owner is not value and id(owner) in variables:
-            raise pickle.PicklingError("this kind of array view cannot be saved")
         return NotImplemented
-    elif not isinstance(buffer, bytes | None) and id(buffer) in variables:
-        raise pickle.PicklingError(f"it shares memory with a {type(buffer).__name__}")
     if owner is value and kind is numpy.ndarray:
-        return Memory(value).reduce(stream)
+        return Memory(value).reduce(stream, task)
     offset = value.ctypes.data - _flatten(owner).ctypes.data
     layout = (offset, value.shape, value.strides, value.dtype, value.flags.writeable)
     state = getattr(value, "__dict__", None)

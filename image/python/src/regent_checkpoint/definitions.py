@@ -20,6 +20,7 @@ from typing import Any
 IMMUTABLE_TYPE = 1 << 8
 FUNCTION_ATTRIBUTES = ("__defaults__", "__kwdefaults__", "__dict__", *functools.WRAPPER_ASSIGNMENTS)
 CREATION_ATTRIBUTES = ("__module__", "__slots__", "__orig_bases__")
+CLASS_CACHES = ("_abc_impl", "__slotnames__")
 
 
 def is_importable(definition: Any) -> bool:
@@ -83,7 +84,7 @@ def reduce_class(cls: type) -> Any:
     if _library_metaclass(type(cls)) not in (type, abc.ABCMeta):
         return NotImplemented
     generated = types.MemberDescriptorType | types.GetSetDescriptorType
-    attributes = {name: value for name, value in vars(cls).items() if name != "_abc_impl" and not isinstance(value, generated)}
+    attributes = {name: value for name, value in vars(cls).items() if name not in CLASS_CACHES and not isinstance(value, generated)}
     initial = {"__qualname__": cls.__qualname__} | {name: attributes[name] for name in CREATION_ATTRIBUTES if name in attributes}
     registered = [reference() for reference in import_module("_abc")._get_dump(cls)[0]] if isinstance(cls, abc.ABCMeta) else []
     return make_class, (type(cls), cls.__name__, cls.__bases__, initial), (attributes, registered), None, None, set_class
@@ -143,6 +144,22 @@ def reduce_instance(value: Any, variables: Container[int]) -> Any:
     if is_aliased:
         raise pickle.PicklingError("its __dict__ is shared")
     return NotImplemented
+
+
+def reduce_with_getstate(value: Any) -> Any:
+    """Many `__getstate__` methods remove an attribute from the live `__dict__` instead of from a copy. This puts it back."""
+    try:
+        attributes = object.__getattribute__(value, "__dict__")
+    except AttributeError:
+        return NotImplemented
+    before = dict(attributes)
+    reduced = value.__reduce_ex__(pickle.HIGHEST_PROTOCOL)
+    if len(reduced) < 3 or reduced[2] is not attributes:
+        return reduced
+    if removed := {name: item for name, item in before.items() if attributes.get(name) is None and attributes.get(name, 0) is not item}:
+        reduced = (*reduced[:2], dict(attributes), *reduced[3:])
+        attributes.update(removed)
+    return reduced
 
 
 def make_instance(cls: Any, *arguments: object) -> object:

@@ -4,7 +4,7 @@ import hashlib
 import pickle
 import sys
 import types
-from collections.abc import Container
+from collections.abc import Callable, Container
 from importlib import import_module
 from typing import Any
 
@@ -42,19 +42,19 @@ class ImportedObjects:
                     self._owners[id(value)] = (module, name)
 
     def _scan(self, module_name: str, module: types.ModuleType, named: Container[int]) -> None:
-        for name, value in vars(module).items():
+        for name, value in vars(module).copy().items():
             kind = type(value)
             if kind in NEVER_OWNED or issubclass(kind, type):
                 continue
             if kind is object or kind.__module__ == module_name or (id(value) in named and not name.startswith("_")):
                 self._owners.setdefault(id(value), (module_name, name))
 
-    def reference(self, value: object) -> tuple[str, str, str | None] | None:
-        """The arguments for resolve(), or None if no module owns the value."""
+    def reference(self, value: object, announce: Callable[[object], None]) -> tuple[str, str, str | None] | None:
+        """The arguments for resolve(), or None if no module owns the value. `announce` precedes the pickling of each object."""
         if id(value) not in self._owners:
             return None
         module, name = self._owners[id(value)]
-        return module, name, None if name in PROCESS_OBJECTS.get(module, ()) else _fingerprint(value)
+        return module, name, None if name in PROCESS_OBJECTS.get(module, ()) else _fingerprint(value, announce)
 
 
 def resolve(module: str, name: str, fingerprint: str | None) -> object:
@@ -65,19 +65,28 @@ def resolve(module: str, name: str, fingerprint: str | None) -> object:
 
 
 class _Fingerprinter(pickle.Pickler):
+    announce: Callable[[object], None]
+
+    def reducer_override(self, obj: object) -> Any:
+        self.announce(obj)
+        return NotImplemented
+
     def persistent_id(self, obj: object) -> object:
         # The order of a set differs between processes.
         return sorted(map(repr, obj)) if isinstance(obj, set | frozenset) else None
 
 
-def _fingerprint(value: object) -> str:
+def _fingerprint(value: object, announce: Callable[[object], None] = lambda _: None) -> str:
     digest = hashlib.sha256()
     file: Any = types.SimpleNamespace(write=digest.update)
     pickler = _Fingerprinter(file)
+    pickler.announce = announce
     # Without the memo, the result does not depend on which strings are interned.
     pickler.fast = True
     try:
         pickler.dump(value)
+    except MemoryError:
+        raise
     except Exception:
         return type(value).__name__
     return digest.hexdigest()

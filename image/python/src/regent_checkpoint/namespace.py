@@ -15,6 +15,7 @@ from contextlib import suppress
 from typing import Any
 
 from .records import EVERYTHING
+from .threads import UntracedThread
 
 ATOMS = frozenset({type(None), bool, int, float, complex, str, bytes})
 CONSTANT_BYTES = 512
@@ -77,7 +78,7 @@ def names_in_cell(source: str, namespace: dict[str, Any]) -> set[str]:
     """Matches words rather than syntax, in order to cover magics and expressions in strings."""
     names = set(re.findall(r"(?<![\w.])\w+", unicodedata.normalize("NFKC", source)))
     uses_output = any(OUTPUT_NAME.fullmatch(name) and type(namespace.get(name)) not in ATOMS for name in names)
-    if uses_output or names & REFLECTION or INDIRECT_ACCESS.search(source) or _has_user_threads() or _has_user_tasks():
+    if uses_output or names & REFLECTION or INDIRECT_ACCESS.search(source) or has_background_code():
         names.add(EVERYTHING)
     return names
 
@@ -89,9 +90,17 @@ def names_in_code(code: types.CodeType) -> set[str]:
     return names.union(*(names_in_code(inner) for inner in code.co_consts if isinstance(inner, types.CodeType)))
 
 
+def has_background_code() -> bool:
+    """Whether code of the notebook can run between cells. Call this in the kernel's thread."""
+    return _has_user_threads() or _has_user_tasks()
+
+
 def _has_user_threads() -> bool:
     frames = sys._current_frames()
     del frames[threading.get_ident()]
+    for thread in threading.enumerate():
+        if isinstance(thread, UntracedThread):
+            frames.pop(thread.ident or 0, None)
     namespace = vars(sys.modules["__main__"])
     for frame in frames.values():
         while frame:

@@ -5,6 +5,9 @@ An object that several variables share is stored with the first of them. Each pi
 later pickles refer to these by variable and index.
 """
 
+import array
+import collections
+import copyreg
 import enum
 import functools
 import gc
@@ -14,19 +17,18 @@ import pickle
 import sys
 import types
 import weakref
-from collections.abc import Callable
-from contextlib import AbstractContextManager
 from typing import Any
 
 import cloudpickle
 from comm.base_comm import BaseComm
 from IPython.core.getipython import get_ipython
 
-from . import arrays, definitions, imported, settings, upstream
+from . import arrays, columns, definitions, imported, upstream
+from .drafts import Draft
+from .headroom import ACCOUNTED_BYTES, COPIES, SMALL_BYTES, package_of
 from .namespace import ATOMS, is_imported_module, names_in_code
-from .records import CLOSED_FILE, EVERYTHING, Entry, Snapshot, describe
-from .store import Store
-from .streams import ChunkReader, ChunkWriter
+from .records import CLOSED_FILE, EVERYTHING
+from .task import Stage, Task
 
 IMMUTABLE = ATOMS | {tuple, frozenset, range, slice, types.CodeType, types.BuiltinFunctionType}
 CACHED_FUNCTION = type(functools.cache(len))
@@ -36,59 +38,89 @@ DICTIONARY_VIEWS = (type({}.keys()), type({}.values()), type({}.items()))
 PROCESS_BOUND = (memoryview, weakref.finalize, BaseComm)
 PROCESS_BOUND_MODULES = ("multiprocessing.connection", "multiprocessing.managers", "multiprocessing.shared_memory")
 LIBRARY_VALUE_MODULES = ("numpy.dtypes", "datetime", "zoneinfo", "re", "decimal")
+PICKLE_HOOKS = frozenset({"__reduce__", "__reduce_ex__", "__getstate__", "__getnewargs__", "__getnewargs_ex__"})
+# Their pickles hand out large buffers without copying them, except as _copied_bytes() says.
+KNOWN_PACKAGES = (sys.stdlib_module_names - {"__main__"}) | {"numpy", "pandas", "pyarrow"}
+ITERATED_CONTAINERS = (collections.deque, collections.defaultdict, collections.OrderedDict)
 
 
 class Saver:
-    def __init__(self, variables: dict[str, object], write_chunks: Callable[[list[memoryview]], list[str]]) -> None:
+    def __init__(self, variables: dict[str, object]) -> None:
         self.named = {id(value) for value in variables.values()}
         self.imported = imported.ImportedObjects(variables)
         self.locations: dict[int, tuple[str, int]] = {}
         # Attributes of library classes, which would otherwise link unrelated variables.
         self.class_attributes: set[int] = set()
-        self.seen_classes: set[type] = set()
-        self._write_chunks = write_chunks
+        self.has_custom_code: dict[type, bool] = {}
         # Keeps the ids in `locations` from being reused.
         self._saved: list[list[object]] = []
 
-    def save(self, name: str, value: object) -> Entry:
-        stream, array_stream = ChunkWriter(self._write_chunks), ChunkWriter(self._write_chunks)
-        pickler = _Pickler(self, stream, array_stream)
+    def dump(self, value: object, draft: Draft, task: Task, copies_containers: bool) -> list[object]:
+        """Fills the draft, and returns the value's mutable objects. Several threads may call this at once."""
+        pickler = (_CopyingPickler if copies_containers else _Pickler)(self, draft, task)
         pickler.dump(value)
         objects = list(pickler.objects.values())
         pickler.dump(objects)
-        size = stream.size + array_stream.size
-        entry = Entry(stream.flush(), array_stream.flush(), size, pickler.needs, pickler.uses, pickler.is_volatile)
+        draft.pickle.close()
+        draft.arrays.close()
+        return objects
+
+    def register(self, name: str, objects: list[object]) -> bool:
+        """Returns False if another variable has meanwhile stored one of the objects, so that this one must be pickled again."""
+        if not self.locations.keys().isdisjoint(map(id, objects)):
+            return False
         self._saved.append(objects)
         self.locations.update((id(shared), (name, index)) for index, shared in enumerate(objects))
-        return entry
+        return True
+
+    def close(self) -> None:
+        self.locations, self.has_custom_code, self._saved = {}, {}, []
 
 
 class _Pickler(cloudpickle.Pickler):
-    def __init__(self, saver: Saver, stream: ChunkWriter, array_stream: ChunkWriter) -> None:
-        super().__init__(stream)
+    def __init__(self, saver: Saver, draft: Draft, task: Task) -> None:
+        super().__init__(draft.pickle)
         self.objects: dict[int, object] = {}
-        self.needs: set[str] = set()
-        self.uses: set[str] = set()
-        self.is_volatile = False
-        self._saver = saver
-        self._array_stream = array_stream
+        self._saver, self._draft, self._task = saver, draft, task
+        self._seen_classes: set[type] = set()
 
-    def persistent_id(self, obj: object) -> tuple | None:
-        saver, key = self._saver, id(obj)
-        if (type(obj) in IMMUTABLE and key not in saver.named) or key in self.objects:
+    def persistent_id(self, obj: Any) -> tuple | None:
+        saver, key, kind = self._saver, id(obj), type(obj)
+        if kind is str and len(obj) > ACCOUNTED_BYTES:
+            self._task.headroom.account(obj, len(obj))
+            # The pickler copies the text, after caching its UTF-8 form.
+            self._task.allocate(len(obj) if obj.isascii() else 2 * COPIES * sys.getsizeof(obj))
+        elif kind is bytearray or kind is pickle.PickleBuffer or (kind is bytes and self._task.stage is Stage.PLAIN):
+            self._task.headroom.account(obj, memoryview(obj).nbytes)
+        if (kind in IMMUTABLE and key not in saver.named) or key in self.objects:
             return None
-        if obj is self._array_stream:
+        if obj is self._draft.arrays:
             return ("arrays",)
         if location := saver.locations.get(key):
-            self.needs.add(location[0])
+            self._draft.needs.add(location[0])
             return "shared", *location
-        if not issubclass(type(obj), logging.Logger) and (reference := saver.imported.reference(obj)):
+        if not issubclass(kind, logging.Logger) and (reference := saver.imported.reference(obj, self._announce)):
             if reference[0] == "__main__":
-                self.uses.add(EVERYTHING)
+                self._draft.uses.add(EVERYTHING)
+            self._note_unproven(reference[0], reference[1])
             return "imported", *reference
         if self._has_identity(obj):
             self.objects[key] = obj
         return None
+
+    def _note_unproven(self, module: str, name: str) -> None:
+        if module.partition(".")[0] not in KNOWN_PACKAGES:
+            self._draft.unproven.add(f"{module}.{name}")
+
+    def _announce(self, value: Any) -> None:
+        """Lets the task refuse an object before its own pickling code runs."""
+        saver, kind = self._saver, type(value)
+        if (is_custom := saver.has_custom_code.get(kind)) is None:
+            is_custom = saver.has_custom_code[kind] = _has_custom_code(kind)
+        if is_custom:
+            self._task.enter(value)
+        elif (size := _copied_bytes(value)) > SMALL_BYTES:
+            self._task.allocate(size)
 
     def _has_identity(self, value: object) -> bool:
         kind = type(value)
@@ -113,23 +145,26 @@ class _Pickler(cloudpickle.Pickler):
         if not isinstance(value, types.FunctionType):
             return definitions.reduce_cached_function(value)
         if value.__globals__.get("__name__") == "__main__":
-            self.uses |= names_in_code(value.__code__)
+            self._draft.uses |= names_in_code(value.__code__)
         return definitions.reduce_function(value)
 
     def _reduce_object(self, value: Any) -> Any:
         saver, kind = self._saver, type(value)
         module = str(kind.__module__)
-        if kind not in saver.seen_classes:
-            saver.seen_classes.add(kind)
+        if kind is arrays.Memory:
+            return value.reduce(self._draft.arrays, self._task)
+        if kind not in self._seen_classes:
+            self._seen_classes.add(kind)
+            self._note_unproven(module, kind.__qualname__)
             for cls in filter(definitions.is_importable, kind.__mro__):
                 saver.class_attributes.update(map(id, vars(cls).values()))
-        self.is_volatile |= module == "matplotlib.figure" or issubclass(kind, logging.Logger)
+        self._draft.is_volatile |= module == "matplotlib.figure" or issubclass(kind, logging.Logger)
         if issubclass(kind, io.IOBase) and not issubclass(kind, io.StringIO | io.BytesIO):
             raise pickle.PicklingError(CLOSED_FILE if value.closed and len(self.objects) == 1 else "it holds a file")
         if issubclass(kind, PROCESS_BOUND) or module in PROCESS_BOUND_MODULES:
             raise pickle.PicklingError(f"cannot pickle '{kind.__name__}' object")
         if value is get_ipython():
-            self.uses.add(EVERYTHING)
+            self._draft.uses.add(EVERYTHING)
             return get_ipython, ()
         if kind is types.CellType:
             return definitions.reduce_cell(value)
@@ -142,86 +177,88 @@ class _Pickler(cloudpickle.Pickler):
             return make_dictionary_view, (*gc.get_referents(value), kind.__name__.partition("_")[2])
         if issubclass(kind, logging.Logger):
             return *value.__reduce__(), {name: getattr(value, name) for name in ("level", "propagate", "disabled", "filters", "handlers")}
-        if kind is arrays.Memory:
-            return value.reduce(self._array_stream)
+        return self._reduce_data(value, module)
+
+    def _reduce_data(self, value: Any, module: str) -> Any:
+        kind, package, stream = type(value), module.partition(".")[0], self._draft.arrays
         if "numpy" in sys.modules and issubclass(kind, sys.modules["numpy"].ndarray):
-            return arrays.reduce_array(value, self._array_stream, saver.named)
-        if module.partition(".")[0] == "pandas":
-            return arrays.reduce_pandas(value)
-        if module.startswith("numpy.random"):
-            # This object could be the global generator, if imported.py has not recognized that.
-            upstream.require("NumPy random state")
-        return NotImplemented if kind in self.dispatch_table else definitions.reduce_instance(value, saver.named)
+            reduced = arrays.reduce_array(value, stream, self._task)
+        elif package == "pandas":
+            reduced = arrays.reduce_pandas(value)
+        elif package == "polars":
+            reduced = columns.reduce_polars(value, stream, self._task.headroom)
+        else:
+            if module.startswith("numpy.random"):
+                # This object could be the global generator, if imported.py has not recognized that.
+                upstream.require("NumPy random state")
+            self._announce(value)
+            return NotImplemented if kind in self.dispatch_table else self._reduce_instance(value)
+        if reduced is NotImplemented:
+            self._announce(value)
+        return reduced
+
+    def _reduce_instance(self, value: Any) -> Any:
+        reduced = definitions.reduce_instance(value, self._saver.named)
+        has_getstate = isinstance(getattr(type(value), "__getstate__", None), types.FunctionType)
+        return definitions.reduce_with_getstate(value) if reduced is NotImplemented and has_getstate else reduced
+
+
+class _CopyingPickler(_Pickler):
+    """Copies each container in one step, so that a thread of the notebook cannot change it during the iteration."""
+
+    def __init__(self, saver: Saver, draft: Draft, task: Task) -> None:
+        super().__init__(saver, draft, task)
+        self._copies: dict[int, _Copy] = {}
+
+    def persistent_id(self, obj: Any) -> tuple | None:
+        if type(obj) is _Copy:
+            return None
+        # The pickler offers no other hook for these types.
+        if (reference := super().persistent_id(obj)) is None and type(obj) in (dict, list, set):
+            return "copy", self._copies.setdefault(id(obj), _Copy(obj))
+        return reference
+
+    def reducer_override(self, obj: Any) -> Any:
+        if type(obj) is _Copy:
+            return obj.reduce()
+        if type(obj) in ITERATED_CONTAINERS:
+            return *obj.__reduce__()[:3], *obj.copy().__reduce__()[3:]
+        return super().reducer_override(obj)
 
 
 def make_dictionary_view(dictionary: dict, method: str) -> object:
     return getattr(dictionary, method)()
 
 
-class Loader:
-    def __init__(self, store: Store, snapshot: Snapshot, guard: Callable[[str], AbstractContextManager]) -> None:
-        """`guard` encloses the unpickling of each variable, which can run any code."""
-        self.snapshot = snapshot
-        self._store = store
-        self._guard = guard
-        self._other_python = settings.other_python(snapshot.head.settings)
-        # The value and the mutable objects of each variable.
-        self._loaded: dict[str, tuple[object, list[object]]] = {}
-
-    def load(self, name: str) -> object:
-        if name not in self._loaded:
-            entry = self.snapshot.entries[name]
-            for other in entry.needs:
-                self.load(other)
-            streams = [io.BufferedReader(ChunkReader(chunks, self._store.read_chunk)) for chunks in (entry.pickle, entry.arrays)]
-            unpickler = _Unpickler(streams[0], streams[1], self._loaded, self._other_python)
-            with self._guard(name):
-                self._loaded[name] = (unpickler.load(), unpickler.load())
-        return self._loaded[name][0]
-
-    def retain(self, names: list[str]) -> None:
-        """Releases everything that is not needed to load these variables."""
-        needed = self.snapshot.with_dependencies(names)
-        self.snapshot.entries = {name: entry for name, entry in self.snapshot.entries.items() if name in needed}
-        self._loaded = {name: loaded for name, loaded in self._loaded.items() if name in needed}
+def make_container(kind: type, *arguments: object) -> object:
+    return kind(*arguments)
 
 
-class _Unpickler(pickle.Unpickler):
-    def __init__(
-        self,
-        stream: io.BufferedIOBase,
-        array_stream: io.BufferedIOBase,
-        loaded: dict[str, tuple[object, list[object]]],
-        other_python: str | None,
-    ) -> None:
-        super().__init__(stream)
-        self._array_stream = array_stream
-        self._loaded = loaded
-        self._other_python = other_python
-        self._pandas_names = arrays.PandasNames()
+class _Copy:
+    """Stands for a container that another thread may change."""
 
-    def load(self) -> Any:
-        try:
-            return super().load()
-        except Exception as error:
-            if self._other_python and not isinstance(error, pickle.UnpicklingError):
-                raise pickle.UnpicklingError(f"it was saved by {self._other_python}: {describe(error)}") from error
-            raise
+    def __init__(self, container: dict | list | set) -> None:
+        self._container = container
 
-    def persistent_load(self, pid: Any) -> object:
-        match pid:
-            case ("shared", name, index):
-                return self._loaded[name][1][index]
-            case ("imported", module, name, fingerprint):
-                return imported.resolve(module, name, fingerprint)
-        return self._array_stream
+    def reduce(self) -> tuple:
+        copy = self._container.copy()
+        if isinstance(copy, dict):
+            return make_container, (dict,), None, None, iter(copy.items())
+        return (make_container, (list,), None, iter(copy)) if isinstance(copy, list) else (make_container, (set, tuple(copy)))
 
-    def find_class(self, module_name: str, global_name: str, /) -> Any:
-        if module_name == "__main__":
-            raise pickle.UnpicklingError(f"{global_name} can only be pickled by name")
-        # cloudpickle does not check the version of bytecode, and the wrong version can crash the kernel.
-        if self._other_python and (module_name, global_name) == ("cloudpickle.cloudpickle", "_make_function"):
-            raise pickle.UnpicklingError(f"it was compiled for {self._other_python}")
-        if module_name.partition(".")[0] == "pandas":
-            return self._pandas_names.find(module_name, global_name, super().find_class)
-        return super().find_class(module_name, global_name)
+
+def _has_custom_code(kind: type) -> bool:
+    """Whether pickling an instance runs code whose speed, memory use and safety are unknown."""
+    owners = [cls for cls in kind.__mro__ if cls in copyreg.dispatch_table or not PICKLE_HOOKS.isdisjoint(vars(cls))]
+    return any(package_of(cls) not in KNOWN_PACKAGES for cls in owners)
+
+
+def _copied_bytes(value: Any) -> int:
+    """The size of the copy that an object of a known package makes of itself."""
+    kind = type(value)
+    if issubclass(kind, array.array):
+        return len(value) * value.itemsize
+    if issubclass(kind, io.StringIO):
+        return 4 * value.tell()
+    is_array = "numpy" in sys.modules and issubclass(kind, sys.modules["numpy"].ndarray)
+    return value.nbytes if is_array or kind.__name__ in ("ArrowExtensionArray", "ArrowStringArray") else 0

@@ -9,6 +9,12 @@ EVERYTHING = "*"
 ANY_CELL = "+"
 
 CLOSED_FILE = "it is a closed file"
+UNSAVED = "not saved in time"
+LOW_MEMORY = "not enough free memory"
+STALLED = "pickling it made no progress"
+CRASHED = "the kernel died while saving it"
+# These reasons say nothing about the value, so its previous entry is still of use.
+UNFINISHED = (UNSAVED, LOW_MEMORY, STALLED, CRASHED)
 
 # The SHA-256 of a chunk file, or inline data.
 Chunk = str | bytes
@@ -54,9 +60,14 @@ class Snapshot:
     entries: dict[str, Entry] = field(default_factory=dict)
     # The reason for each variable that has no entry.
     omitted: dict[str, str] = field(default_factory=dict)
+    # Outdated entries of omitted variables, for %recover. Releases before 0.7.0 neither write nor read this field.
+    older: dict[str, Entry] = field(default_factory=dict)
+
+    def __setstate__(self, state: dict[str, object]) -> None:
+        self.__dict__.update({"older": {}} | state)
 
     def with_dependencies(self, names: Iterable[str]) -> set[str]:
-        return _reachable(names, {name: entry.needs for name, entry in self.entries.items()})
+        return reachable(names, {name: entry.needs for name, entry in self.entries.items()})
 
 
 def outdated(snapshot: Snapshot, head: Head) -> set[str]:
@@ -69,10 +80,37 @@ def outdated(snapshot: Snapshot, head: Head) -> set[str]:
             edges[other].add(name)
         if entry.is_volatile:
             edges[ANY_CELL].add(name)
-    names = _reachable((name for name, sequence in head.used.items() if sequence > snapshot.head.sequence), edges)
+    names = reachable((name for name, sequence in head.used.items() if sequence > snapshot.head.sequence), edges)
     # Nothing is known about the objects that an omitted value refers to.
     opaque = {EVERYTHING} | {name for name, reason in snapshot.omitted.items() if reason != CLOSED_FILE}
     return set(snapshot.entries) if names & opaque else names
+
+
+def merge(previous: Snapshot, fresh: Snapshot, prefers_fresh: bool) -> Snapshot:
+    """
+    Adds the previous entries of the variables that a save has not finished: as current if no cell has used them, or else as older.
+    With `prefers_fresh`, they never displace a fresh entry that differs, as one does that a callback has changed.
+    """
+    result = Snapshot(fresh.head, dict(fresh.entries), dict(fresh.omitted))
+    stored = Snapshot(entries=previous.older | previous.entries)
+    unfinished = [name for name, reason in fresh.omitted.items() if reason in UNFINISHED and name in stored.entries]
+    # A pickle refers to objects by their position in another pickle, so variables that share objects must come from one save.
+    sharing: dict[str, set[str]] = defaultdict(set)
+    for name, entry in (*previous.entries.items(), *fresh.entries.items()):
+        for other in entry.needs:
+            sharing[name].add(other)
+            sharing[other].add(name)
+    unchanged = previous.entries.keys() - outdated(previous, fresh.head) if previous.head.sequence < fresh.head.sequence else set()
+    if prefers_fresh:
+        unchanged -= {name for name, entry in fresh.entries.items() if entry != previous.entries.get(name)}
+    for name in reachable(unfinished, sharing) - reachable({*unfinished, *sharing} - unchanged, sharing):
+        result.entries[name] = previous.entries[name]
+        result.omitted.pop(name, None)
+    for name in result.omitted.keys() & unfinished:
+        needed = {other: stored.entries[other] for other in stored.with_dependencies([name])}
+        if all(result.entries.get(other, entry) == entry for other, entry in needed.items()):
+            result.older |= {other: entry for other, entry in needed.items() if other not in result.entries}
+    return result
 
 
 def describe(error: BaseException) -> str:
@@ -80,7 +118,7 @@ def describe(error: BaseException) -> str:
     return text.partition("\n")[0][:200] or type(error).__name__
 
 
-def _reachable(start: Iterable[str], edges: Mapping[str, set[str]]) -> set[str]:
+def reachable(start: Iterable[str], edges: Mapping[str, set[str]]) -> set[str]:
     found = set(start)
     pending = list(found)
     while pending:

@@ -9,13 +9,12 @@ from importlib import import_module
 from typing import Any
 
 from . import settings
+from .loading import Loader
 from .namespace import assign
-from .pickling import Loader
-from .records import EVERYTHING, Head, describe, outdated
+from .records import EVERYTHING, UNSAVED, Head, describe, outdated
 from .store import Store
 
 OUTDATED = "possibly changed after the last save"
-UNSAVED = "not saved in time"
 
 
 class Restore:
@@ -36,7 +35,8 @@ class Restore:
             head = replace(old, sequence=sequence, constants={}, objects=[*old.constants, *old.objects], used={EVERYTHING: sequence})
             self.lost["the effects of later cells"] = "the record of the last cell is missing or corrupt"
         self.head = head = max(head, snapshot.head, key=lambda candidate: candidate.sequence)
-        stale = outdated(snapshot, head) | snapshot.head.constants.keys()
+        stale = outdated(snapshot, head) | snapshot.head.constants.keys() | snapshot.older.keys()
+        snapshot.entries, snapshot.older = snapshot.entries | snapshot.older, {}
         saved = snapshot.entries.keys() | snapshot.head.constants.keys()
         for name in head.objects:
             if name not in saved:

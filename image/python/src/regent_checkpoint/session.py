@@ -1,5 +1,7 @@
 """Connects checkpoints to IPython's events, and reports to the user."""
 
+import ast
+import atexit
 import os
 import socket
 import sys
@@ -12,11 +14,22 @@ from IPython.core.error import UsageError
 import regent
 
 from . import namespace, settings, upstream
-from .records import ANY_CELL, CLOSED_FILE, EVERYTHING, Head, describe
+from .progress import CrashMarker, MoveReport
+from .records import ANY_CELL, CLOSED_FILE, CRASHED, EVERYTHING, UNSAVED, Head, describe
 from .restore import Restore
 from .scheduler import Scheduler
 from .status import Status, StatusWriter, failed
 from .store import FORMAT, Store
+
+
+class _Interrupted(ast.NodeTransformer):
+    """IPython runs a cell even if a hook before it was interrupted, so this replaces the cell's code."""
+
+    def visit(self, node: ast.AST) -> ast.AST:
+        return ast.parse("raise KeyboardInterrupt")
+
+
+_INTERRUPTED = _Interrupted()
 
 
 class Session:
@@ -43,6 +56,8 @@ class Session:
         shell.events.register("pre_run_cell", self._before_cell)
         shell.events.register("post_run_cell", self._after_cell)
         shell.register_magic_function(self._recover, magic_name="recover")
+        # A requested restart must not look like a crash during a save.
+        atexit.register(CrashMarker(store).clear)
 
     def start(self) -> None:
         try:
@@ -53,16 +68,22 @@ class Session:
         self._status.update()
 
     def _start(self) -> None:
-        """Restores the checkpoint of another container. A kernel that restarts in the same container starts empty."""
+        """Restores the checkpoint. A kernel that restarts in the same container starts empty, unless it died during a save."""
+        marker = CrashMarker(self._store)
+        crashed = marker.read()
         header = self._store.read_header()
         if header.get("format", FORMAT) > FORMAT:
             self._refusal = f"a newer release wrote {self._store.head_path}; this kernel's variables are neither restored nor saved"
             self._is_report_due = True
             return
-        if header.get("container") == socket.gethostname() and os.environ.get("REGENT_RESTORE") != "1":
+        if header.get("container") == socket.gethostname() and os.environ.get("REGENT_RESTORE") != "1" and crashed is None:
             regent.discard(self._store.kernel_id)
         elif header or self._store.head_path.exists():
             self._load(is_format_1=header.get("format") == 1)
+        if self._restore and crashed:
+            self._scheduler.excluded = dict.fromkeys(crashed, CRASHED)
+            self._restore.lost |= {name: CRASHED for name in crashed if name in self._restore.lost}
+        marker.clear()
         if self._is_enabled or regent.is_on_for_all():
             self._shell.extension_manager.load_extension("regent")
         else:
@@ -75,7 +96,8 @@ class Session:
 
     def disable(self) -> None:
         self._is_enabled = self._is_saving = False
-        self._scheduler.stop()
+        for finished in self._scheduler.cancel():
+            finished.wait()
         if not self._refusal:
             self._status.remove()
             self._discard()
@@ -86,7 +108,13 @@ class Session:
         if not (self._restore and self._restore.withheld):
             regent.discard(self._store.kernel_id)
 
-    def save(self) -> dict[str, str]:
+    def save_for_move(self, report_path: str) -> None:
+        """The kernel supervisor calls this before the container is removed, and reads the report."""
+        report = MoveReport(report_path)
+        report.write(dict.fromkeys(self._variables(), UNSAVED))
+        report.write(self.save(report))
+
+    def save(self, report: MoveReport | None = None) -> dict[str, str]:
         if self._refusal:
             raise OSError(self._refusal)
         self._is_saving = True
@@ -99,11 +127,12 @@ class Session:
         self._used = used
         self._store.write_head(self._head)
         self._head_failure = {}
-        return self._snapshot_now(rebound)
+        if report:
+            report.write(dict.fromkeys(self._head.objects, UNSAVED))
+        return self._snapshot_now(rebound, report)
 
-    def _snapshot_now(self, rebound: set[str]) -> dict[str, str]:
-        self._scheduler.submit(self._head, rebound, is_urgent=True)
-        self._scheduler.wait()
+    def _snapshot_now(self, rebound: set[str], report: MoveReport | None = None) -> dict[str, str]:
+        self._scheduler.save(self._head, rebound, report)
         if failure := self._scheduler.problems.get(EVERYTHING):
             raise OSError(f"cannot save the variables: {failure}")
         return dict(self._scheduler.problems)
@@ -125,17 +154,25 @@ class Session:
             self._store.write_head(self._head)
 
     def _before_cell(self, info: Any) -> None:
-        self._scheduler.cell_started()
         self._running.append(info)
+        try:
+            if self._is_saving:
+                names = namespace.names_in_cell(info.raw_cell, self._shell.user_ns)
+                self._used |= names
+                self._scheduler.cell_started(names)
+        except KeyboardInterrupt:
+            self._scheduler.cancel()
+            self._shell.ast_transformers.append(_INTERRUPTED)
         if self._is_report_due:
             self._is_report_due = False
             self._finish_restore()
         self._attributes |= namespace.assigned_attributes(self._shell, info.raw_cell)
         if self._is_saving:
-            self._used |= namespace.names_in_cell(info.raw_cell, self._shell.user_ns)
-            self._warn(self._scheduler.problems)
+            self._warn(self._scheduler.warnings())
 
     def _after_cell(self, result: Any) -> None:
+        with suppress(ValueError):
+            self._shell.ast_transformers.remove(_INTERRUPTED)
         if result is None:
             self._running.clear()
         elif result.info in self._running:
@@ -148,10 +185,10 @@ class Session:
             self._store.write_head(head)
         except OSError as error:
             self._head_failure = {EVERYTHING: describe(error)}
-        self._scheduler.submit(head, rebound, is_urgent=False)
-        if any(head.used.get(name) == head.sequence for name in (EVERYTHING, *head.objects)):
-            self._scheduler.wait_if_small()
-        self._warn(self._scheduler.problems | self._head_failure)
+        # The cell has finished, so an interrupt only ends the wait.
+        with suppress(KeyboardInterrupt):
+            self._scheduler.checkpoint(head, rebound)
+        self._warn(self._scheduler.warnings() | self._head_failure)
 
     def _current_status(self) -> Status | None:
         cell, is_behind = self._head.cell, self._scheduler.is_behind
@@ -160,8 +197,6 @@ class Session:
             return failed(reason)
         if not self._is_saving:
             return None
-        if self._scheduler.is_postponed:
-            return failed("the last save was interrupted, as by a lack of memory, and waits for the end of the running cell")
         problems = {name: reason for name, reason in problems.items() if name in self._ids and reason != CLOSED_FILE}
         if self._restore and self._is_report_due:
             problems |= {name: f"not restored ({reason})" for name, reason in dict(self._restore.lost).items() if reason != CLOSED_FILE}
@@ -221,9 +256,9 @@ class Session:
         _print_reasons("not restored", self._restore.recover(names), sys.stderr)
 
     def _warn(self, problems: dict[str, str]) -> None:
-        """Warns once per variable and reason. Every `with open(…) as file` leaves a closed file, which is not worth a warning."""
+        """Warns once per variable and reason, but not about the closed file that every `with open(…)` leaves, or a save that is due."""
         current = {name: reason for name, reason in problems.items() if name == EVERYTHING or name in self._ids}
-        new = {name: reason for name, reason in current.items() if reason not in (self._warned.get(name), CLOSED_FILE)}
+        new = {name: reason for name, reason in current.items() if reason not in (self._warned.get(name), CLOSED_FILE, UNSAVED)}
         self._warned = current
         _print_reasons("not saved", new, sys.stderr)
         if self._scheduler.is_large and not self._has_announced_large:

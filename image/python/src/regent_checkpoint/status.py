@@ -19,7 +19,7 @@ from typing import TypedDict
 
 import regent
 
-from .debugger import UntracedThread
+from .threads import UntracedThread
 
 # Consecutive cells share one write.
 DELAY_S = 0.25

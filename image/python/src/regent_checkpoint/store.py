@@ -28,6 +28,7 @@ import regent
 from regent_jupyter.container.share import is_outage
 
 from .records import Chunk, Head, Snapshot
+from .streams import CHUNK_BYTES
 
 FORMAT = 2
 EXPIRY_S = 30 * 24 * 3600
@@ -39,7 +40,7 @@ RESERVE_BYTES = 1 << 30
 
 class Store:
     def __init__(self, folder: Path, kernel_id: str) -> None:
-        self.kernel_id = kernel_id
+        self.folder, self.kernel_id = folder, kernel_id
         self.head_path = folder / f"{kernel_id}.pickle"
         self._data = folder / f"{kernel_id}.data"
 
@@ -101,30 +102,47 @@ class Store:
             raise ValueError("the saved data is corrupt")
         return data
 
-    def write_chunks(self, parts: list[memoryview]) -> list[str]:
-        digests = [hashlib.sha256(part).hexdigest() for part in parts]
-        _outlasting_outage(lambda: self._write_missing(dict(zip(digests, parts, strict=True))))
-        return digests
+    def write_chunk(self, data: memoryview) -> str:
+        digest = hashlib.sha256(data).hexdigest()
 
-    def _write_missing(self, chunks: dict[str, memoryview]) -> None:
-        missing = {digest: part for digest, part in chunks.items() if digest not in self._files}
-        if missing:
-            total, _, free = shutil.disk_usage(self.head_path.parent)
-            if sum(map(len, missing.values())) > free - min(total // 10, RESERVE_BYTES):
-                raise OSError(errno.ENOSPC, "not enough free space on the share")
-        for digest, part in missing.items():
-            self._replace(digest, part)
-            self._files.add(digest)
+        def write() -> None:
+            if digest not in self._files:
+                self._require_free(len(data))
+                self._replace(digest, data)
+                self._files.add(digest)
 
-    def delete_unused(self, snapshot: Snapshot) -> None:
-        unused = self._files - {"snapshot", "withheld", "status", *_chunks(snapshot)}
+        _outlasting_outage(write)
+        return digest
+
+    def require_space(self, size: int) -> None:
+        """Raises OSError if this much data cannot fit, even if every stored chunk is a part of it."""
+        if size > CHUNK_BYTES:
+            _outlasting_outage(lambda: self._require_free(size - 2 * CHUNK_BYTES * len(self._files)))
+
+    def _require_free(self, size: int) -> None:
+        total, _, free = shutil.disk_usage(self.folder)
+        if size > max(0, free - min(total // 10, RESERVE_BYTES)):
+            raise OSError(errno.ENOSPC, "not enough free space on the share")
+
+    def require_chunks(self, chunks: list[Chunk]) -> None:
+        """Raises OSError if one was deleted to make room, while its variable was still being pickled."""
+        if any(isinstance(chunk, str) and chunk not in self._files for chunk in chunks):
+            raise OSError(errno.ENOSPC, "not enough free space on the share")
+
+    def forget_files(self) -> None:
+        """Each save lists the chunks once."""
+        vars(self).pop("_files", None)
+
+    def delete_unused(self, *snapshots: Snapshot) -> None:
+        unused = self._files.difference({"snapshot", "withheld", "status"}, *map(_chunks, snapshots))
         if unused:
             for name in unused.difference(_chunks(self.read_snapshot("withheld"))):
+                self._files.discard(name)
                 (self._data / name).unlink(missing_ok=True)
 
     def delete_expired(self) -> None:
         """Applies to the checkpoints of all kernels."""
-        for path in self.head_path.parent.glob("*"):
+        for path in self.folder.glob("*"):
             with suppress(OSError):
                 head = path.with_suffix(".pickle")
                 if time.time() - (head if head.exists() else path).stat().st_mtime > EXPIRY_S:
@@ -132,7 +150,6 @@ class Store:
 
     @cached_property
     def _files(self) -> set[str]:
-        """Used only in the snapshot process, so the cache lasts for one snapshot."""
         with suppress(FileNotFoundError):
             return set(os.listdir(self._data))
         return set()
@@ -159,7 +176,7 @@ def _outlasting_outage(write: Callable[[], None]) -> None:
 
 
 def _chunks(snapshot: Snapshot) -> Iterable[Chunk]:
-    return (chunk for entry in snapshot.entries.values() for chunk in entry.pickle + entry.arrays)
+    return (chunk for entry in (snapshot.entries | snapshot.older).values() for chunk in entry.pickle + entry.arrays)
 
 
 def _write(path: Path, data: bytes | memoryview, sync: bool = False) -> None:

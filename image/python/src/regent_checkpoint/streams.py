@@ -15,9 +15,9 @@ INLINE_BYTES = 64 << 10
 
 
 class ChunkWriter:
-    def __init__(self, write_chunks: Callable[[list[memoryview]], list[str]]) -> None:
+    def __init__(self, write_chunk: Callable[[memoryview], str]) -> None:
         self.size = 0
-        self._write_chunks = write_chunks
+        self._write_chunk = write_chunk
         self._chunks: list[Chunk] = []
         self._pending = bytearray()
 
@@ -27,7 +27,7 @@ class ChunkWriter:
         if len(view) >= CHUNK_BYTES:
             # A large buffer starts a chunk, so that its chunks do not depend on what precedes it.
             self.flush()
-            self._chunks += self._write_chunks([view[start : start + CHUNK_BYTES] for start in range(0, len(view), CHUNK_BYTES)])
+            self._chunks += [self._write_chunk(view[start : start + CHUNK_BYTES]) for start in range(0, len(view), CHUNK_BYTES)]
             return
         self._pending += view
         if len(self._pending) >= CHUNK_BYTES:
@@ -37,7 +37,7 @@ class ChunkWriter:
         """Returns all chunks so far."""
         pending, self._pending = self._pending, bytearray()
         if len(pending) > INLINE_BYTES:
-            self._chunks += self._write_chunks([memoryview(pending)])
+            self._chunks.append(self._write_chunk(memoryview(pending)))
         elif pending:
             self._chunks.append(bytes(pending))
         return self._chunks

@@ -122,11 +122,10 @@ INTERNALS: dict[str, tuple[str, dict[str, Callable[[Any], object]]]] = {
     "widgets": ("comm", {"base_comm.BaseComm": lambda _: import_module("comm.base_comm").BaseComm}),
     "enums": ("cloudpickle", {"the state setter of an enum": _reduces_enums_with_a_setter}),
     "abstract classes": ("_abc", {"_get_dump": lambda m: m._get_dump}),
-    # debugger.py
+    # threads.py
     "debugger": (
         "debugpy",
         {
-            "set_global_debugger": _pydevd_mentions("_pydevd_bundle/pydevd_constants.py", "def set_global_debugger("),
             "pydev_do_not_trace": _pydevd_mentions("pydevd.py", "pydev_do_not_trace"),
             "is_pydev_daemon_thread": _pydevd_mentions("pydevd.py", "is_pydev_daemon_thread"),
         },

@@ -11,30 +11,28 @@ full_run_only = pytest.mark.skipif(os.environ.get("REGENT_TEST_FULL") != "1", re
 @pytest.mark.slow
 def test_an_object_that_cannot_be_saved_or_loaded_gives_a_warning_and_loses_no_other(node):
     broken = """
-import os, socket
+import os, sys
 class Reduces:
     def __init__(self, reduce): self.reduce = reduce
     def __reduce__(self): return self.reduce()
-def exit_elsewhere(hostname):
-    if socket.gethostname() != hostname: os._exit(1)
 before = [1]
 unloadable = Reduces(lambda: (int, ("x",)))
-crashes_saving = Reduces(lambda: os._exit(1))
-crashes_loading = Reduces(lambda: (exit_elsewhere, (socket.gethostname(),)))
+exits_saving = Reduces(lambda: sys.exit(1))
+crashes_loading = Reduces(lambda: (os._exit, (1,)))
 writes = Reduces(lambda: (open, ("written", "w")))
 answer, after = 42, [before]
 """
     kernel = node.kernel(LOAD, broken)
     kernel.wait_for_background_save()
-    assert listed(kernel.output + kernel.run("pass"), "not saved") == {"unloadable", "crashes_saving"}
+    assert listed(kernel.output + kernel.run("pass"), "not saved") == {"unloadable", "exits_saving", "crashes_loading"}
     assert kernel.run("pass") == ""
-    until(lambda: kernel.wait_for_status("partial").keys() == {"unloadable", "crashes_saving"})
+    until(lambda: kernel.wait_for_status("partial").keys() == {"unloadable", "exits_saving", "crashes_loading"})
     assert not (node.home / "written").exists(), "the trial load has no side effects"
     with pytest.raises(KernelDiedError):
         kernel.fail_over()
     kernel.kill()
     kernel.start()
-    assert listed(kernel.run("pass")) == {"unloadable", "crashes_saving", "crashes_loading"}
+    assert listed(kernel.run("pass")) == {"unloadable", "exits_saving", "crashes_loading"}
     assert kernel.value("answer, after, after[0] is before") == (42, [[1]], True)
 
 
@@ -86,12 +84,3 @@ def test_an_unreadable_checkpoint_is_reported_and_kept(node):
     kernel.kill()
     kernel.start()
     assert kernel.value("data") == [1]
-
-
-@pytest.mark.slow
-@full_run_only
-def test_a_save_that_hangs_in_a_fork_handler_gives_a_warning(node):
-    kernel = node.kernel(LOAD, "import os, time, regent_checkpoint.attempt as attempt; attempt.STALL_S = 1")
-    output = kernel.run("os.register_at_fork(after_in_child=lambda: time.sleep(600)); data = [1]")
-    kernel.wait_for_status("failed")
-    assert "all variables" in listed(output + kernel.run("pass"), "not saved")

@@ -1,7 +1,9 @@
-"""IPython stops its history thread before each fork, and a checkpoint forks after each cell."""
+"""A save neither runs fork handlers nor depends on threads surviving a fork. A cell can still fork."""
 
 import pytest
-from support.checkpoint_kernel import LOAD
+from support.checkpoint_kernel import GATE, LOAD, REDUCES, listed, until
+
+from regent_checkpoint.store import Store
 
 # Holds the thread after its check for a stop request, so that it clears the wake-up of the next request.
 HOLD_HISTORY_THREAD = """
@@ -21,14 +23,6 @@ hold()
 """
 
 
-def test_a_cell_is_saved_when_the_history_thread_misses_its_stop_request(node):
-    kernel = node.kernel(LOAD, f"{HOLD_HISTORY_THREAD}values = [42]")
-    kernel.wait_for_background_save()
-    assert kernel.value("list(get_ipython().history_manager.get_tail(1, include_latest=True))")[0][2].endswith("values = [42]")
-    kernel.fail_over()
-    assert kernel.value("values") == [42]
-
-
 @pytest.mark.parametrize("environment", [{}, {"REGENT_JOB": "report"}], ids=["notebook", "job"])
 def test_a_cell_can_fork_when_the_history_thread_misses_its_stop_request(node, environment):
     node.environment = environment
@@ -36,21 +30,31 @@ def test_a_cell_can_fork_when_the_history_thread_misses_its_stop_request(node, e
     assert kernel.run(f"{HOLD_HISTORY_THREAD}with get_context('fork').Pool(1) as pool: print(pool.apply(abs, [-42]))").endswith("42\n")
 
 
-@pytest.mark.slow
-def test_the_documented_limit_on_openblas_lets_a_thread_compute_during_saves_also_after_a_restore(node):
-    compute = """
-def compute():
-    while True:
-        (matrix @ matrix).sum()
-threading.Thread(target=compute, daemon=True).start()
+def test_a_save_runs_no_fork_handler_and_can_use_a_thread_pool(node):
+    setup = """
+import ctypes, string
+from concurrent.futures import ThreadPoolExecutor
+os.register_at_fork(before=lambda: open("forked", "w"), after_in_child=lambda: open("forked", "w"))
+ctypes.CDLL(None)["__register_atfork"](ctypes.CDLL(None).abort, None, None, None)
+setattr(string, "_pool", ThreadPoolExecutor(1)); string._pool.submit(int).result()
+pooled = Reduces(lambda: (list, (string._pool.submit(range, 2).result(),)))
+large = bytearray(20 << 20)
 """
-    node.environment = {"OPENBLAS_NUM_THREADS": "2"}
-    limit = "import os; os.environ['OPENBLAS_NUM_THREADS'] = '1'"
-    kernel = node.kernel(LOAD, limit, "import numpy, threading; matrix = numpy.ones((400, 400))")
-    for _ in range(2):
-        kernel.run(compute)
-        for _ in range(5):
-            kernel.run("matrix += 1")
-        kernel.wait_for_background_save()
-        kernel.fail_over()
-    assert kernel.value("int(matrix[0, 0])") == 11
+    kernel = node.kernel(LOAD, REDUCES + setup)
+    kernel.wait_for_background_save()
+    assert listed(kernel.fail_over()) == set()
+    assert (kernel.value("pooled, len(large)"), (node.home / "forked").exists()) == (([0, 1], 20 << 20), False)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("can_freeze", [True, False])
+def test_a_cell_can_change_and_resize_a_buffer_that_is_not_written_yet(node, can_freeze):
+    if not can_freeze:
+        node.prelude = "import regent_checkpoint.frozen as frozen; frozen._native.clone = lambda *_: -1"
+    kernel = node.kernel(LOAD, GATE, "open('hold', 'w'); small = [1]; large = bytearray(b'a' * (20 << 20))")
+    kernel.client.execute("large[:] = b'b' * len(large); large.append(0); small.clear(); os.unlink('hold'); time.sleep(600)")
+    until(lambda: Store(node.folder, "notebook").read_snapshot().entries.keys() >= ({"large"} if can_freeze else {"small"}))
+    assert listed(kernel.fail_over()) == (set() if can_freeze else {"large"})
+    assert kernel.value("small") == [1]
+    if can_freeze:
+        assert kernel.value("large == b'a' * (20 << 20)")

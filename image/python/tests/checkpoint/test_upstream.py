@@ -49,7 +49,7 @@ def test_a_removed_internal_is_reported(monkeypatch, path, report):
         ("pandas.core.internals.managers.BlockManager.__reduce__", lambda self: (type(self), ()), "pandas: BlockManager.__reduce__"),
         ("pandas.Index._references", property(lambda self: None, lambda self, value: None), "pandas: Index._references"),
         ("IPython.InteractiveShell.init_create_namespaces", lambda self: None, "IPython: InteractiveShell.user_ns_hidden"),
-        ("debugpy.__path__", [], "debugpy: set_global_debugger"),
+        ("debugpy.__path__", [], "debugpy: pydev_do_not_trace"),
     ],
 )
 def test_a_changed_internal_is_reported(monkeypatch, path, value, report):
@@ -124,12 +124,3 @@ def test_an_ipython_that_lacks_an_internal_gives_one_warning_and_keeps_the_check
     node.prelude = ""
     assert listed(kernel.fail_over()) == set()
     assert kernel.value("kept") == [1]
-
-
-@pytest.mark.slow
-def test_a_debugger_that_lacks_an_internal_gives_a_warning(node):
-    node.prelude = "from _pydevd_bundle import pydevd_constants; del pydevd_constants.set_global_debugger"
-    kernel = node.kernel(LOAD, "data = [1]")
-    assert "set_global_debugger" in kernel.wait_for_status("failed")["*"]
-    assert "all variables" in listed(kernel.output + kernel.run("pass"), "not saved")
-    assert listed(kernel.fail_over()) == {"data"}

@@ -35,6 +35,12 @@ def test_every_name_behaves_as_in_an_undisturbed_kernel_or_is_listed_as_lost(nod
 
 
 @pytest.mark.slow
+def test_the_same_holds_beside_a_background_thread(node, new_launcher):
+    thread = "__import__('threading').Thread(target=lambda: __import__('time').sleep(600), daemon=True).start()"
+    compare_with_undisturbed_kernel(node, new_launcher(), NOTEBOOK._replace(cells=[*NOTEBOOK.cells, thread]))
+
+
+@pytest.mark.slow
 def test_the_same_holds_on_python_3_10_with_pandas_2(node, old_python, old_launcher, new_launcher):
     # That environment has no Matplotlib, which the last cell and the last probe use.
     cells, probes = NOTEBOOK.cells[:-1], NOTEBOOK.probes[:-1]

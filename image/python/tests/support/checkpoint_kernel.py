@@ -16,16 +16,24 @@ from jupyter_client.blocking.client import BlockingKernelClient
 
 TIMEOUT_S = 240
 LOAD = "%load_ext regent"
-# While ~/hold exists, a snapshot stops at this variable and creates ~/held.
+# While ~/hold exists, a snapshot stops before its first write and creates ~/held, as on a slow share.
 GATE = """
 import os, time
-class Gate:
-    def __reduce__(self):
+def install_gate():
+    from regent_checkpoint.writer import Writer
+    def write(self, batch, real=Writer.write):
         while os.path.exists("hold"):
             open("held", "w").close()
             time.sleep(0.05)
-        return Gate, ()
-gate = Gate()
+        real(self, batch)
+    setattr(Writer, "write", write)
+install_gate()
+"""
+REDUCES = """
+import os, time
+class Reduces:
+    def __init__(self, reduce): self.reduce = reduce
+    def __reduce__(self): return self.reduce()
 """
 
 
@@ -127,13 +135,19 @@ class Kernel:
         return Path(f"/proc/{self._pid}").exists()
 
     def kill(self):
-        """Also kills its snapshot process."""
+        """Also kills its helper processes."""
         if self._pid:
             with suppress(ProcessLookupError):
                 os.killpg(self._pid, signal.SIGKILL)
             self.client.stop_channels()
             until(lambda: not self._is_alive())
             self._pid = None
+
+    def interrupt(self):
+        os.killpg(self._pid, signal.SIGINT)
+
+    def wait_for_exit(self):
+        until(lambda: not self._is_alive())
 
     def fail_over(self):
         """Returns the report of the restore."""
@@ -167,6 +181,17 @@ class Kernel:
     def save(self):
         return self.value("__import__('regent').save()")
 
+    def start_move(self):
+        """Starts the save that precedes a planned move. Returns a function that reads the unsaved variables, or None at first."""
+        report = self._node.root / f"tmp/report-{uuid.uuid4().hex}.json"
+        self.client.execute(f"__import__('regent').session().save_for_move({str(report)!r})", silent=True, stop_on_error=False)
+        return lambda: json.loads(report.read_text()) if report.exists() else None
+
+    def save_for_move(self):
+        unsaved = self.start_move()
+        self.run("", silent=True)
+        return unsaved()
+
     def debug(self, command, **arguments):
         """Sends a request as JupyterLab's debugger does."""
         content = {"type": "request", "seq": 1, "command": command, "arguments": arguments}
@@ -175,11 +200,15 @@ class Kernel:
         assert reply["success"], reply
         return reply.get("body")
 
-    def wait_for_status(self, state):
-        """Returns the problems that the status bar would show. regent.FOLDER must be the node's folder."""
+    def status(self):
+        """What the status bar would show. regent.FOLDER must be the node's folder."""
         from regent_checkpoint.status import read_status
 
-        return until(lambda: (status := read_status(self._id))["state"] == state and status)["problems"]
+        return read_status(self._id)
+
+    def wait_for_status(self, state):
+        """Returns the problems."""
+        return until(lambda: (status := self.status())["state"] == state and status)["problems"]
 
     def wait_for_background_save(self):
         until(lambda: self.value("all(thread.name != 'regent-checkpoint' for thread in __import__('threading').enumerate())"))

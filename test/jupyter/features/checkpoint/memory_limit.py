@@ -3,7 +3,9 @@ from contextlib import contextmanager
 from pathlib import Path
 
 from image_node import equal, mount, start_node
-from support.checkpoint_kernel import GATE, LOAD, listed, until
+from support.checkpoint_kernel import GATE, LOAD, REDUCES, listed, until
+
+HIDE = "copies = Reduces(lambda data=big: (bytes, (data.tobytes(),))); del big"
 
 
 @contextmanager
@@ -34,9 +36,22 @@ with memory_limit(node, 2048):
     node.hold.touch()
     kernel = node.kernel(f"{LOAD}\n{GATE}\nimport numpy as np; big = np.ones(1126 << 17)")
     until(node.held.exists)
-    kernel.client.execute("big += 1\nwhile os.path.exists('hold'): time.sleep(0.05)")
-    assert "running cell" in kernel.wait_for_status("failed")["*"]
+    kernel.client.execute("big += 1; open('changed', 'w')\nwhile os.path.exists('hold'): time.sleep(0.05)")
+    until((node.home / "changed").exists)
     node.hold.unlink()
     kernel.wait_for_background_save()
     equal(listed(kernel.fail_over()), set())
     equal(kernel.value("int(big.sum())"), 2 * (1126 << 17))
+
+    # One object shows what it copies, and the other hides it, as a native library does.
+    for cell in ("copies = Reduces(lambda: (bytes, (big.tobytes(),))); copies.data = big", HIDE):
+        kernel.run(f"{REDUCES}\n{cell}\nsmall = [1]")
+        kernel.wait_for_background_save()
+        equal(kernel.save(), {"copies": "not enough free memory"})
+    equal(listed(kernel.fail_over()), {"copies"})
+    equal(kernel.value("small"), [1])
+    # The pickle of these texts does not fit beside them.
+    kernel.run("texts = ['x' * 20_000 + str(n) for n in range(55_000)]; custom = Reduces(lambda: (list, ()))")
+    equal(kernel.save(), {})
+    equal(listed(kernel.fail_over()), set())
+    equal(kernel.value("texts[-1][-6:], custom"), ("x54999", []))

@@ -85,7 +85,7 @@ def _open_for_append(lines: str) -> int:
 
 def _wake_and_join(thread: threading.Thread, timeout: "float | None" = None) -> None:
     """
-    Joins IPython's history thread, and wakes it until it exits. IPython stops it before every fork, and so for every checkpoint. It sends
+    Joins IPython's history thread, and wakes it until it exits. IPython stops it before every fork. It sends
     one wake-up, which the thread can clear without seeing the stop request. The kernel would then hang.
     """
     # Older versions keep the flag elsewhere, and do not stop the thread for a fork.

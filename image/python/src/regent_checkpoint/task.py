@@ -1,0 +1,67 @@
+"""The pickling of one variable. The pickler reports to its task, which stops it by raising an exception."""
+
+import enum
+import math
+import time
+
+from .headroom import SMALL_BYTES, Headroom
+
+WAIT_S = 0.02
+
+
+class Stage(enum.IntEnum):
+    """The order in which variables are pickled. A crash in one stage does not cost what earlier stages have written."""
+
+    # Only code of Python, NumPy, pandas and this package runs.
+    PLAIN = 0
+    CUSTOM = 1
+    # Known to be slow, so it waits for an idle kernel.
+    IDLE = 2
+    # Lacked memory, so it waits until the others are written.
+    ALONE = 3
+
+
+class Abandoned(BaseException):
+    """Nobody waits for the result any longer."""
+
+
+class Postponed(BaseException):
+    def __init__(self, stage: Stage) -> None:
+        self.stage = stage
+
+
+# Includes abandoned tasks of earlier saves, because a thread cannot be killed.
+running: set["Task"] = set()
+
+
+class Task:
+    def __init__(self, name: str, stage: Stage, headroom: Headroom, ignores_memory: bool) -> None:
+        self.name, self.stage, self.headroom = name, stage, headroom
+        self.started_at = self.progressed_at = math.inf
+        self.is_abandoned = False
+        self._ignores_memory = ignores_memory
+        # The id of the object whose own code may be running, and the memory that it may take.
+        self._object_id = self._claimed_bytes = 0
+
+    def tick(self) -> None:
+        self._object_id = 0
+        self.allocate(0)
+
+    def allocate(self, size: int) -> None:
+        if self.is_abandoned:
+            raise Abandoned
+        self.progressed_at, self._claimed_bytes = time.monotonic(), size
+        if size > SMALL_BYTES and self.stage < Stage.ALONE:
+            size = sum(task._claimed_bytes for task in list(running))
+        if not self._ignores_memory and not self.headroom.has(size):
+            raise MemoryError
+
+    def enter(self, value: object) -> None:
+        """Precedes an object's own pickling code, which never runs in two threads at once."""
+        if self.stage is Stage.PLAIN:
+            raise Postponed(Stage.CUSTOM)
+        self._object_id = 0
+        while not self.is_abandoned and any(task._object_id == id(value) for task in list(running)):
+            time.sleep(WAIT_S)
+        self._object_id = id(value)
+        self.allocate(0 if self.is_abandoned else self.headroom.needed_bytes(value))
