@@ -36,6 +36,20 @@ export function provideEnvironment(version: string, locks: readonly string[]): P
   });
 }
 
+/** Returns the Python of an environment with packages from conda-forge and those of `locks`. Needs micromamba. */
+export function provideCondaEnvironment(packages: readonly string[], locks: readonly string[]): Promise<string> {
+  return provideFolder(`conda-${digestOf(locks, packages.join())}`, 'bin/python', async (folder) => {
+    await createWithMicromamba(folder, packages);
+    const args = ['--require-hashes', '--only-binary=:all:', ...locks.flatMap((lock) => ['-r', lock])];
+    await pipInstall(join(folder, 'bin/python'), await fetchWheels(cacheDirectory(), [join(imageSources, 'installer.txt')]), args);
+  });
+}
+
+function createWithMicromamba(folder: string, packages: readonly string[]): Promise<string> {
+  const options = ['--yes', '--quiet', '--root-prefix', join(fixtures, 'micromamba'), '--prefix', folder];
+  return command('micromamba', ['create', ...options, '--override-channels', '--channel=conda-forge', ...packages], slow);
+}
+
 const digestOf = (files: readonly string[], extra = ''): string =>
   hash('sha256', extra + files.map((file) => readFileSync(file, 'utf8')).join()).slice(0, 12);
 
@@ -57,8 +71,7 @@ async function findInterpreter(version: string): Promise<string> {
   if (await runs(`python${version}`)) return `python${version}`;
   return provideFolder(`python-${version}`, `bin/python${version}`, async (folder) => {
     if (await runs('micromamba')) {
-      const options = ['--yes', '--quiet', '--root-prefix', join(fixtures, 'micromamba'), '--prefix', folder];
-      await command('micromamba', ['create', ...options, '--override-channels', '--channel=conda-forge', `python=${version}`], slow);
+      await createWithMicromamba(folder, [`python=${version}`]);
       return;
     }
     const uv = ['--quiet', '--require-hashes', '--target', join(folder, 'uv'), '-r', join(imageSources, 'requirements-uv.txt')];
