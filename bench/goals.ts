@@ -47,6 +47,10 @@ export const limits = {
   'up.first': { unit: '× the script', goal: 1.2, guard: 1.3 },
   'up.restart': { unit: '× the script', goal: 0.7, guard: 0.85 },
 
+  // Against the same work without the feature.
+  'checkpoint.pandas': { unit: '× without checkpoints', goal: 1.15, guard: 1.15 },
+  'checkpoint.polars': { unit: '× without checkpoints', goal: 1.3, guard: 1.3 },
+
   // Absolute limits.
   'servers.usable': { unit: 's', goal: 8, guard: 8 },
   'servers.voters': { unit: 's', goal: 30, guard: 30 },

@@ -1,4 +1,4 @@
-"""pandas_notebook.py plain|checkpoints: runs an analysis in a new kernel without pauses, and prints its timings as JSON."""
+"""checkpoint_notebooks.py pandas|polars plain|checkpoints: runs an analysis in a new kernel without pauses, and prints its timings as JSON."""
 
 import json
 import statistics
@@ -8,7 +8,7 @@ import uuid
 
 from jupyter_client.manager import KernelManager
 
-CELLS = [
+PANDAS = [
     "import numpy as np, pandas as pd",
     """
 rng = np.random.default_rng(0)
@@ -31,6 +31,31 @@ sales = pd.DataFrame({
     "sales[['quantity', 'price', 'discount', 'revenue']].corr()",
     "top = sales.nlargest(100_000, 'revenue').merge(customers, on='customer')",
 ]
+POLARS = [
+    "import numpy as np, polars as pl",
+    """
+rng = np.random.default_rng(0)
+n = 6_500_000
+sales = pl.DataFrame({
+    "customer": rng.integers(0, 200_000, n), "product": rng.integers(0, 5_000, n), "quantity": rng.integers(1, 20, n),
+    "price": rng.lognormal(3, 1, n), "discount": rng.beta(1, 9, n), "time": pl.from_epoch(pl.Series(rng.integers(0, 10**8, n))),
+    "region": pl.Series(regions := ["north", "east", "south", "west"], dtype=pl.Enum(regions)).gather(rng.integers(0, 4, n)),
+})""",
+    "sales.head()",
+    "sales.describe()",
+    "sales = sales.with_columns(pl.col.discount.clip(upper_bound=0.5))",
+    "sales = sales.with_columns(revenue=pl.col.quantity * pl.col.price * (1 - pl.col.discount))",
+    "customers = sales.group_by('customer').agg(total=pl.sum('revenue'), products=pl.n_unique('product'), last=pl.max('time'))",
+    "customers = customers.with_columns(label=pl.format('customer {}', 'customer'))",
+    "sales = sales.with_columns(share=pl.col.revenue / pl.col.customer.replace_strict(customers['customer'], customers['total']))",
+    "sales = sales.with_columns(rank=pl.col.revenue.rank().over('product'))",
+    "monthly = sales.group_by(pl.col.time.dt.truncate('1mo'), 'region').agg(pl.median('revenue')).pivot('region', index='time')",
+    "sales = sales.with_columns(trend=pl.col.revenue.rolling_median(1000))",
+    "sales.select('quantity', 'price', 'discount', 'revenue').corr()",
+    "top = sales.top_k(100_000, by='revenue').join(customers, on='customer')",
+]
+# The cells, and the size of a frame.
+NOTEBOOKS = {"pandas": (PANDAS, "frame.memory_usage(deep=True).sum()"), "polars": (POLARS, "frame.estimated_size()")}
 TIME_HOOKS = """
 def instrument(events):
     from time import perf_counter
@@ -45,7 +70,7 @@ del instrument
 """
 
 
-def main(is_saving):
+def main(cells, frame_bytes, is_saving):
     manager = KernelManager(connection_file=f"/tmp/kernel-{uuid.uuid4()}.json")
     manager.start_kernel(cwd="/tmp")
     client = manager.client()
@@ -65,11 +90,11 @@ def main(is_saving):
         client.wait_for_ready()
         run_ms(TIME_HOOKS)
         result = {
-            "notebookMs": sum(map(run_ms, ["%load_ext regent" if is_saving else "pass", *CELLS])),
+            "notebookMs": sum(map(run_ms, ["%load_ext regent" if is_saving else "pass", *cells])),
             "hooksMs": number("1000 * get_ipython().events.seconds"),
             "durableMs": run_ms("assert not __import__('regent').save()", silent=True) if is_saving else 0,
             "trivialCellMs": statistics.median(run_ms("x = 1") for _ in range(9)),
-            "stateMib": number("sum(frame.memory_usage(deep=True).sum() for frame in (sales, customers, top)) / 2**20"),
+            "stateMib": number(f"sum({frame_bytes} for frame in (sales, customers, top)) / 2**20"),
         }
         run_ms("%unload_ext regent")
         print(json.dumps(result))
@@ -77,4 +102,4 @@ def main(is_saving):
         manager.shutdown_kernel(now=True)
 
 
-main(sys.argv[1] == "checkpoints")
+main(*NOTEBOOKS[sys.argv[1]], sys.argv[2] == "checkpoints")
