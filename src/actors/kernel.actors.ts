@@ -1,6 +1,6 @@
 /** The effects that concern kernels: the roster, and the evacuation of a container. */
 import type { Roster, VersionedRoster } from '../domain/jupyter/kernel-lease.ts';
-import type { Kernel, SavedKernels } from '../domain/jupyter/kernels.ts';
+import type { Kernel, SaveDeadline, SavedKernels } from '../domain/jupyter/kernels.ts';
 import type { ReachableNode } from '../domain/mesos/observations.ts';
 import type { ClusterStore } from '../ports/cluster-store.ts';
 import type { NodeShell } from '../ports/node-shell.ts';
@@ -44,8 +44,8 @@ export function defineSendRosterActor(shell: NodeShell, versions: RosterVersions
 export function defineEvacuationActors(shell: NodeShell) {
   return {
     listKernels: effect<readonly Kernel[], { node: ReachableNode }>(({ node }, signal) => shell.listKernels(node, signal)),
-    saveKernels: effect<SavedKernels, { node: ReachableNode; withinMs: number }>(({ node, withinMs }, signal) =>
-      shell.saveKernels(node, withinMs, signal),
+    saveKernels: effect<SavedKernels, { node: ReachableNode; deadline: SaveDeadline }>(({ node, deadline }, signal) =>
+      shell.saveKernels(node, deadline, signal),
     ),
   };
 }

@@ -18,6 +18,7 @@ export function statusOf(daemon: DaemonContext): ClusterStatus {
   const containers = Object.values(facts.containers);
   const nameOf = (slot: number | string): string => facts.containers[slot]?.name ?? facts.containers[slot]?.taskId ?? `slot ${slot}`;
   const { removal, busyKernels } = snapshot.context;
+  const isSaving = (snapshot.children['evacuation']?.getSnapshot() as AnyMachineSnapshot | undefined)?.hasTag('saving') === true;
   return {
     name: facts.name,
     size: facts.size,
@@ -45,7 +46,13 @@ export function statusOf(daemon: DaemonContext): ClusterStatus {
     drained: snapshot.context.orders.drained,
     ...(removal !== null &&
       busyKernels.length > 0 && {
-        kernelWait: { taskId: removal.taskId, cause: removal.cause, kernels: busyKernels, timeoutMs: kernelWaitMs(snapshot.context) },
+        kernelWait: {
+          taskId: removal.taskId,
+          cause: removal.cause,
+          kernels: busyKernels,
+          timeoutMs: kernelWaitMs(snapshot.context),
+          ...(isSaving && { isSaving }),
+        },
       }),
     electionTimes: electionTimes(daemon.settings),
     starved: containers.flatMap(({ name, taskId, cpuWaitMsPerS }) =>

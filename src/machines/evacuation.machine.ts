@@ -4,7 +4,14 @@
  */
 import { assign, enqueueActions, or, sendParent, setup } from 'xstate';
 import { createEvent, type RegentEvent } from '../domain/events/catalog.ts';
-import { labelOf, type Kernel, type SavedKernels } from '../domain/jupyter/kernels.ts';
+import {
+  labelOf,
+  maxKernelWaitMs,
+  type Kernel,
+  type SaveDeadline,
+  type SavedKernels,
+  type LostVariable,
+} from '../domain/jupyter/kernels.ts';
 import type { ReachableNode } from '../domain/mesos/observations.ts';
 import { delaysOf } from './delays.ts';
 import type { EvacuationToCluster } from './events.ts';
@@ -27,11 +34,19 @@ interface EvacuationContext extends EvacuationInput {
 
 const busyOf = (kernels: readonly Kernel[]): readonly string[] => kernels.filter(({ busy }) => busy).map(labelOf);
 
+/** How much longer a save may take while it makes progress. */
+const extraSaveMs = ({ timeoutMs }: EvacuationInput): number => Math.min(timeoutMs, maxKernelWaitMs - limits.kernelSaveMs);
+
+function lossEvent(taskId: string, lost: readonly LostVariable[]): RegentEvent {
+  const list = (key: keyof LostVariable): readonly string[] => lost.map((variable) => variable[key]);
+  return createEvent('kernel.variables_lost', { taskId, kernels: list('kernel'), variables: list('name'), reasons: list('reason') });
+}
+
 export const evacuationMachine = setup({
   types: { input: {} as EvacuationInput, context: {} as EvacuationContext, meta: {} as StateMeta },
   actors: {
     listKernels: promiseSlot<readonly Kernel[], { node: ReachableNode }>('listKernels'),
-    saveKernels: promiseSlot<SavedKernels, { node: ReachableNode; withinMs: number }>('saveKernels'),
+    saveKernels: promiseSlot<SavedKernels, { node: ReachableNode; deadline: SaveDeadline }>('saveKernels'),
   },
   actions: {
     report: sendParent((_, event: RegentEvent) => reported(event)),
@@ -47,12 +62,22 @@ export const evacuationMachine = setup({
       const busy = busyOf(kernels);
       if (busy.length > 0) enqueue.sendParent(reported(createEvent('kernel.interrupted', { taskId, kernels: busy })));
     }),
-    reportSaved: enqueueActions(({ context: { taskId, kernels }, enqueue }, { saved, failed }: SavedKernels) => {
+    reportSaved: enqueueActions(({ context: { taskId, kernels }, enqueue }, { saved, failed, unsaved = [] }: SavedKernels) => {
       const label = (id: string): string => labelOf(kernels.find((kernel) => kernel.id === id) ?? { id, notebook: null, busy: false });
       if (saved.length > 0) enqueue.sendParent(reported(createEvent('kernel.saved', { taskId, kernels: saved.map(label) })));
       const reason = failed.map((failure) => `${label(failure.id)}: ${failure.reason}`).join('; ');
       if (failed.length > 0) enqueue.sendParent(reported(createEvent('kernel.save_failed', { taskId, reason })));
+      const unnamed = failed.map((failure) => ({ id: failure.id, variables: [{ name: '*', reason: failure.reason }] }));
+      const byKernel = new Map([...unnamed, ...unsaved].map(({ id, variables }) => [id, variables]));
+      const lost = [...byKernel].flatMap(([id, variables]) => variables.map((variable) => ({ kernel: label(id), ...variable })));
+      if (lost.length > 0) enqueue.sendParent(reported(lossEvent(taskId, lost)));
     }),
+    reportAllLost: sendParent(({ context: { taskId, kernels } }) => {
+      const known = kernels.length > 0 ? kernels.map(labelOf) : [`any kernel of ${taskId}`];
+      const lost = known.map((kernel) => ({ kernel, name: '*', reason: 'the container did not confirm the save' }));
+      return reported(lossEvent(taskId, lost));
+    }),
+    noteSaving: sendParent(({ context }): EvacuationToCluster => ({ type: 'kernels.awaited', kernels: context.kernels.map(labelOf) })),
   },
   guards: {
     isQuiet: ({ context }) => context.quietPolls >= limits.kernelQuietPolls,
@@ -60,7 +85,8 @@ export const evacuationMachine = setup({
     isUnobservable: ({ context }) => context.failures >= limits.kernelPollFailures && busyOf(context.kernels).length === 0,
   },
   delays: {
-    ...delaysOf('kernelPollEveryMs', 'kernelPollMs', 'kernelSaveMs'),
+    ...delaysOf('kernelPollEveryMs', 'kernelPollMs', 'kernelSaveNoticeMs'),
+    kernelSaveMs: ({ context }) => limits.kernelSaveMs + extraSaveMs(context),
     // The wait lasts at least one poll interval, so that the report can name the interrupted kernels.
     kernelWait: ({ context }) => Math.max(context.timeoutMs, limits.kernelPollEveryMs),
   },
@@ -95,16 +121,23 @@ export const evacuationMachine = setup({
       },
     },
     saving: {
+      tags: 'saving',
       meta: labels.saving,
       description: 'A failure is reported, but does not keep the container.',
       invoke: {
         id: 'saveKernels',
         src: 'saveKernels',
-        input: ({ context: { taskId, address } }) => ({ node: { taskId, address }, withinMs: limits.kernelSaveMs - limits.kernelPollMs }),
+        input: ({ context }) => ({
+          node: { taskId: context.taskId, address: context.address },
+          deadline: { withinMs: limits.kernelSaveMs - limits.kernelPollMs, extraMs: extraSaveMs(context) },
+        }),
         onDone: { target: 'done', actions: { type: 'reportSaved', params: ({ event }) => event.output } },
-        onError: { target: 'done', actions: reportTaskError('kernel.save_failed') },
+        onError: { target: 'done', actions: [reportTaskError('kernel.save_failed'), 'reportAllLost'] },
       },
-      after: { kernelSaveMs: { target: 'done', actions: reportTaskTimeout('kernel.save_failed') } },
+      after: {
+        kernelSaveNoticeMs: { actions: 'noteSaving' },
+        kernelSaveMs: { target: 'done', actions: [reportTaskTimeout('kernel.save_failed'), 'reportAllLost'] },
+      },
     },
     done: { type: 'final' },
   },

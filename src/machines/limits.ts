@@ -108,8 +108,10 @@ export const limits = {
   kernelQuietPolls: 3,
   /** Consecutive failed polls that end the wait, unless a kernel was last seen busy. */
   kernelPollFailures: 10,
-  /** Deadline for saving the variables of all kernels in a container. */
+  /** Deadline for saving the variables of all kernels in a container. A save that makes progress also gets the wait's timeout. */
   kernelSaveMs: 130_000,
+  /** A save that takes longer suspends the deadlines of commands and rollouts, as a busy kernel does. */
+  kernelSaveNoticeMs: 1_000,
   /** Timeout for sending the roster to Jupyter. */
   rosterMs: 10_000,
   /** Interval between rebalancing attempts while containers share an agent. */

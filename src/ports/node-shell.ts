@@ -1,6 +1,6 @@
 import type { EtcdLimits } from '../domain/etcd/etcd-limits.ts';
 import type { VersionedRoster } from '../domain/jupyter/kernel-lease.ts';
-import type { Kernel, SavedKernels } from '../domain/jupyter/kernels.ts';
+import type { Kernel, SaveDeadline, SavedKernels } from '../domain/jupyter/kernels.ts';
 import type { EtcdUsage } from '../domain/etcd/quorum-recovery.ts';
 import type { EtcdSeed, Snapshot } from '../domain/etcd/snapshots.ts';
 import type { JupyterFailure, JupyterProbeResult } from '../domain/mesos/observations.ts';
@@ -111,7 +111,7 @@ export interface NodeShell {
   /** Lists the container's kernels; none for an image of an earlier release. */
   listKernels(node: Node, signal: AbortSignal): Promise<readonly Kernel[]>;
   /** Interrupts the busy kernels, and has all kernels save their variables for their replacements. */
-  saveKernels(node: Node, withinMs: number, signal: AbortSignal): Promise<SavedKernels>;
+  saveKernels(node: Node, deadline: SaveDeadline, signal: AbortSignal): Promise<SavedKernels>;
   /** Kills the container's kernels and terminals. */
   endKernels(node: Node, signal: AbortSignal): Promise<void>;
   /** Loads Jupyter without making it serve, and runs a cell in a new kernel. Rejects with the cause if either fails. */

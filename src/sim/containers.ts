@@ -405,7 +405,7 @@ export class SimContainers {
         }),
       listKernels: (node, signal) =>
         run(node, signal, [20, 100], (container) => kernelsOf(container, this.listsRuns ? container.runs : [])),
-      saveKernels: (node, _withinMs, signal) =>
+      saveKernels: (node, _deadline, signal) =>
         run(node, signal, [100, 900], (container) => {
           if (!this.share.isThere(container.agentId)) throw new RegentError('REGENT_NODE_FAILED', 'the shared storage does not answer');
           this.#rules.kernelsSaved?.(container);

@@ -1,6 +1,7 @@
 import { RegentError, errorMessageOf } from '../domain/errors.ts';
 import { withCommandName } from './installation.ts';
 import { nameHints, nameHintsInJson } from '../domain/hint.ts';
+import type { LostVariable } from '../domain/jupyter/kernels.ts';
 
 /** A command's output streams, injected so that tests can read them. The text may contain untrusted content from containers. */
 export interface Output {
@@ -12,6 +13,8 @@ export interface Output {
   readonly err: (text: string) => void;
   /** Writes a cursor control sequence. `out` and `err` cannot, because they strip control characters. */
   readonly move: (sequence: '\r\u001b[K' | '\u001b[2J\u001b[H') => void;
+  /** Keeps a lost variable for the command's result. */
+  readonly noteLost?: (variable: LostVariable) => void;
   readonly json: boolean;
   readonly quiet: boolean;
   /** Whether progress lines may be redrawn: standard error is a terminal, and colours are allowed. */

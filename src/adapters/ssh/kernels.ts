@@ -1,6 +1,6 @@
 /** Commands for a container's kernel supervisor. The notebook user controls its output. */
 import { RegentError } from '../../domain/errors.ts';
-import type { Kernel, SavedKernels } from '../../domain/jupyter/kernels.ts';
+import type { Kernel, SavedKernels, UnsavedVariable } from '../../domain/jupyter/kernels.ts';
 import type { Node, NodeShell } from '../../ports/node-shell.ts';
 import { printable } from './output.ts';
 import type { ConnectionPool } from './pool.ts';
@@ -8,6 +8,7 @@ import { script } from './scripts.ts';
 
 /** Bounds the size of events and of the status. */
 const maxKernels = 200;
+const maxVariables = 2_000;
 
 type Entry = Readonly<Record<string, unknown>>;
 
@@ -31,12 +32,21 @@ export function parseKernels(text: string): readonly Kernel[] | null {
   }
 }
 
+const reasonOf = (reason: unknown): string => (typeof reason === 'string' ? printable(reason, 240) : 'unknown');
+
+function variablesOf(reasons: unknown): readonly UnsavedVariable[] {
+  const all = Object.entries(reasons as object);
+  const variables = all.slice(0, maxVariables).map(([name, reason]) => ({ name: printable(name), reason: reasonOf(reason) }));
+  return all.length > maxVariables ? [...variables, { name: '*', reason: `${all.length - maxVariables} more` }] : variables;
+}
+
 function parseSaved(text: string): SavedKernels | null {
   try {
-    const { saved, failed } = JSON.parse(text) as { saved: readonly unknown[]; failed: unknown };
+    const { saved, failed, unsaved } = JSON.parse(text) as { saved: readonly unknown[]; failed: unknown; unsaved?: unknown };
     return {
       saved: entriesOf(saved.map((id) => ({ id }))).map(({ id }) => id),
-      failed: entriesOf(failed).map(({ id, reason }) => ({ id, reason: typeof reason === 'string' ? printable(reason, 200) : 'unknown' })),
+      failed: entriesOf(failed).map(({ id, reason }) => ({ id, reason: reasonOf(reason) })),
+      ...(unsaved !== undefined && { unsaved: entriesOf(unsaved).map(({ id, variables }) => ({ id, variables: variablesOf(variables) })) }),
     };
   } catch {
     return null;
@@ -58,8 +68,9 @@ export function kernelCommands(pool: ConnectionPool): Pick<NodeShell, 'listKerne
       return output === '' ? [] : (parseKernels(output) ?? invalid(node));
     },
 
-    async saveKernels(node, withinMs, signal) {
-      const output = await pool.run(node, 'saving variables', script('kernels', 'save', String(Math.floor(withinMs / 1_000))), signal);
+    async saveKernels(node, { withinMs, extraMs }, signal) {
+      const seconds = [withinMs, extraMs].map((ms) => String(Math.floor(ms / 1_000)));
+      const output = await pool.run(node, 'saving variables', script('kernels', 'save', ...seconds), signal);
       return output === '' ? { saved: [], failed: [] } : (parseSaved(output) ?? invalid(node));
     },
 

@@ -1,6 +1,7 @@
 import type { Options } from '../../config/options.ts';
 import { targetToUpgrade } from '../../targets/find-target.ts';
 import { kernelWaitOf } from '../../targets/operations/kernel-wait.ts';
+import { warnAboutOldKernels } from '../../targets/operations/lost-variables.ts';
 import type { UpgradePlan } from '../../targets/operations/upgrade-plan.ts';
 import type { Output } from '../../util/output.ts';
 
@@ -11,6 +12,7 @@ export async function upgrade(options: Options & { readonly dryRun?: boolean }, 
   const target = await targetToUpgrade(options);
   const plan = await target.upgrade(options, output, (proposed) => {
     if (!output.json) output.out(planText(proposed));
+    if (proposed.strategy === 'rolling' || proposed.strategy === 'manual') warnAboutOldKernels(proposed.from, output);
     return !dryRun;
   });
   if (output.json) output.out(`${JSON.stringify({ ...plan, dryRun })}\n`);

@@ -18,6 +18,15 @@ type Handler<O extends Options> = (options: O, output: Output, args: readonly st
 /** Creates a Commander action from a function that imports the command. */
 export type Act = <O extends Options>(load: () => Promise<Handler<O>>) => (...given: unknown[]) => Promise<void>;
 
+/** Extends `act` for commands that remove containers, so that they report the variables that were lost. */
+export function movingKernels(act: Act): Act {
+  return <O extends Options>(load: () => Promise<Handler<O>>) =>
+    act<O>(async () => {
+      const [handler, { reportingLostVariables }] = await Promise.all([load(), import('../../targets/operations/lost-variables.ts')]);
+      return (options, output, args) => reportingLostVariables(output, async (reporting) => handler(options, reporting, args));
+    });
+}
+
 export function createAct(finish: (status: number) => void): Act {
   return <O extends Options>(load: () => Promise<Handler<O>>) =>
     async (...given: unknown[]): Promise<void> => {

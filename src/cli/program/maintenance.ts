@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import type { Act } from './action.ts';
+import { movingKernels, type Act } from './action.ts';
 import { common, withCluster, withKernelTimeout, withTimeout, appendToList, valueOption } from './options.ts';
 import { settingSpecs } from '../../domain/settings.ts';
 
@@ -17,19 +17,19 @@ export function addMaintenanceCommands(program: Command, act: Act): void {
     .option('--abort', 'roll back the rollout in progress')
     .addHelpText('after', '\nFor the size, use scale; other settings need down and up.')
     .addHelpText('after', '\nExample:\n  ./regent apply --mem 4G --dry-run')
-    .action(act(async () => (await import('../commands/apply.ts')).apply));
+    .action(movingKernels(act)(async () => (await import('../commands/apply.ts')).apply));
 
   common(withKernelTimeout(withCluster(program.command('upgrade'))))
     .description("move a running cluster to this command's version of Regent")
     .option('--dry-run', 'show the plan and change nothing')
     .addHelpText('after', '\nExample:\n  git pull && ./regent upgrade')
-    .action(act(async () => (await import('../commands/upgrade.ts')).upgrade));
+    .action(movingKernels(act)(async () => (await import('../commands/upgrade.ts')).upgrade));
 
   common(withKernelTimeout(withCluster(program.command('scale')), alsoStopsWaiting))
     .description('change the number of containers while Jupyter keeps serving')
     .argument('<containers>', '3 to 9; an even size tolerates no more failures than the odd size below it')
     .addHelpText('after', '\nExample:\n  ./regent scale 5')
-    .action(act(async () => (await import('../commands/scale.ts')).scale));
+    .action(movingKernels(act)(async () => (await import('../commands/scale.ts')).scale));
 
   common(withCluster(program.command('pause')))
     .description('suspend automatic repair and failover; containers keep running')
@@ -51,7 +51,7 @@ export function addMaintenanceCommands(program: Command, act: Act): void {
     .description('move all containers off a Mesos agent, one at a time')
     .argument('<agent>', 'agent hostname, such as agent1')
     .addHelpText('after', '\nExample:\n  ./regent drain agent1')
-    .action(act(async () => (await import('../commands/drain.ts')).drain));
+    .action(movingKernels(act)(async () => (await import('../commands/drain.ts')).drain));
 
   common(withCluster(program.command('undrain')))
     .description('allow containers on a drained agent again')
@@ -62,7 +62,7 @@ export function addMaintenanceCommands(program: Command, act: Act): void {
   common(withKernelTimeout(withCluster(program.command('rebalance')), alsoStopsWaiting))
     .description('spread containers across agents now (otherwise tried once a minute)')
     .addHelpText('after', '\nExample:\n  ./regent rebalance')
-    .action(act(async () => (await import('../commands/rebalance.ts')).rebalance));
+    .action(movingKernels(act)(async () => (await import('../commands/rebalance.ts')).rebalance));
 
   common(withCluster(program.command('rotate')))
     .description('rotate all SSH keys, the tokens or the login key, without downtime')

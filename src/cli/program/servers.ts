@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import type { Act } from './action.ts';
+import { movingKernels, type Act } from './action.ts';
 import { common } from './options.ts';
 
 function withFile(command: Command): Command {
@@ -21,7 +21,7 @@ export function addServerCommands(program: Command, act: Act): void {
     .option('--force', 'restart services even while other hosts are unhealthy')
     .option('--timeout <DURATION>', 'how long a step may wait without progress (default: 5m), and for busy kernels (default: 10m)')
     .addHelpText('after', '\nExample:\n  ./regent deploy cluster.yaml')
-    .action(act(async () => (await import('../commands/deploy.ts')).deploy));
+    .action(movingKernels(act)(async () => (await import('../commands/deploy.ts')).deploy));
 
   common(withFile(program.command('undeploy')))
     .description('remove a cluster from its servers; keep the data')

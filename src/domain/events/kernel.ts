@@ -16,6 +16,12 @@ export const kernelEvents = {
   ),
   'kernel.saved': defineEvent('info', taskAndKernels, (f) => `saved the variables of ${f.kernels.join(', ')} in ${f.taskId}`),
   'kernel.save_failed': defineEvent('warning', taskAndReason, (f) => `cannot save variables in ${f.taskId}: ${f.reason}`),
+  // The three lists have one item for each variable.
+  'kernel.variables_lost': defineEvent(
+    'warning',
+    { ...taskAndKernels, variables: 'strings', reasons: 'strings' },
+    (f) => `cannot keep these variables in ${f.taskId}: ${f.variables.join(', ')}`,
+  ),
   'kernel.list_failed': defineEvent('warning', taskAndReason, (f) => `cannot list the kernels in ${f.taskId}: ${f.reason}`),
   'kernel.roster_failed': defineEvent(
     'warning',

@@ -12,10 +12,29 @@ export interface Kernel {
   readonly busy: boolean;
 }
 
+export interface UnsavedVariable {
+  /** `*` if the kernel could not name its variables. */
+  readonly name: string;
+  readonly reason: string;
+}
+
+export interface LostVariable extends UnsavedVariable {
+  /** As `labelOf` names it. */
+  readonly kernel: string;
+}
+
+/** A save gets `withinMs`, and up to `extraMs` more while it makes progress. */
+export interface SaveDeadline {
+  readonly withinMs: number;
+  readonly extraMs: number;
+}
+
 export interface SavedKernels {
   /** Kernel ids. */
   readonly saved: readonly string[];
   readonly failed: readonly { readonly id: string; readonly reason: string }[];
+  /** The variables that saved or failed kernels have left out. An image before 0.7.0 does not report them. */
+  readonly unsaved?: readonly { readonly id: string; readonly variables: readonly UnsavedVariable[] }[];
 }
 
 export type PlannedCause = Exclude<RemovalCause, 'failure'>;
@@ -27,6 +46,8 @@ export interface KernelWait {
   /** As `labelOf` names them. */
   readonly kernels: readonly string[];
   readonly timeoutMs: number;
+  /** Present while the kernels save their variables. */
+  readonly isSaving?: boolean;
 }
 
 /** The longest delay that a timer takes, about 24 days. */

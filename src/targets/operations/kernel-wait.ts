@@ -15,7 +15,13 @@ export interface KernelWaitRequest {
 
 export type Until = (isDone: (status: ClusterStatus) => boolean) => Promise<ClusterStatus>;
 
-const outcomes: readonly EventCode[] = ['kernel.interrupted', 'kernel.saved', 'kernel.save_failed', 'kernel.list_failed'];
+const outcomes: readonly EventCode[] = [
+  'kernel.interrupted',
+  'kernel.saved',
+  'kernel.save_failed',
+  'kernel.variables_lost',
+  'kernel.list_failed',
+];
 
 export function kernelWaitOf(options: Options): KernelWaitRequest {
   const timeoutMs = timeoutMsOf(options);
@@ -24,8 +30,9 @@ export function kernelWaitOf(options: Options): KernelWaitRequest {
 
 export function describeKernelWait({ kernelWait, containers }: ClusterStatus): string | null {
   if (kernelWait === undefined) return null;
-  const { taskId, kernels, timeoutMs } = kernelWait;
+  const { taskId, kernels, timeoutMs, isSaving } = kernelWait;
   const name = containers.find((container) => container.taskId === taskId)?.name ?? taskId;
+  if (isSaving === true) return `saving variables on ${name}: ${kernels.join(', ')}`;
   return `waiting up to ${Math.ceil(timeoutMs / 1_000)} s for busy kernels on ${name}: ${kernels.join(', ')}`;
 }
 
@@ -34,8 +41,11 @@ export function kernelReporter(output: Output): (status: ClusterStatus) => void 
   let shown: string | null = null;
   let printedMs: number | undefined;
   return (status) => {
-    for (const { atMs, code, severity, sentence } of status.decisions) {
+    for (const { atMs, code, fields, severity, sentence } of status.decisions) {
       if (atMs <= (printedMs ?? Infinity) || !outcomes.includes(code)) continue;
+      if (code === 'kernel.variables_lost')
+        for (const [k, name] of fields.variables.entries())
+          output.noteLost?.({ kernel: fields.kernels[k] ?? '', name, reason: fields.reasons[k] ?? '' });
       if (severity !== 'info') warn(output, sentence);
       else if (!output.quiet) output.err(`  ${sentence}\n`);
     }

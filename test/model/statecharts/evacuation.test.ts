@@ -1,11 +1,12 @@
 /** The model of the evacuation statechart. */
 import assert from 'node:assert/strict';
-import type { Kernel } from '../../../src/domain/jupyter/kernels.ts';
+import type { Kernel, SavedKernels } from '../../../src/domain/jupyter/kernels.ts';
 import { evacuationMachine } from '../../../src/machines/evacuation.machine.ts';
 import { limits } from '../../../src/machines/limits.ts';
 import { describeStatechart, fieldsOf } from './statechart.ts';
 
 const idle: Kernel = { id: 'k', notebook: 'work.ipynb', busy: false };
+const unsaved = [{ id: 'k', variables: [{ name: 'log', reason: 'it holds a file' }] }];
 
 describeStatechart(evacuationMachine, {
   inputs: [60_000, 0].map((timeoutMs) => ({ taskId: 'a', address: '10.0.0.1', timeoutMs })),
@@ -15,6 +16,8 @@ describeStatechart(evacuationMachine, {
     saveKernels: () => [
       { saved: ['k'], failed: [] },
       { saved: [], failed: [{ id: 'k', reason: 'the share is full' }] },
+{ saved: ['k'], failed: [], unsaved },
+{ saved: [], failed: [{ id: 'k', reason: 'the kernel has exited' }], unsaved },
     ],
   },
   rests: [],
@@ -39,6 +42,12 @@ describeStatechart(evacuationMachine, {
         const interrupts = isBusy && started.some(({ slot }) => slot === 'saveKernels');
         assert.deepEqual(fieldsOf(step, 'kernel.interrupted'), interrupts ? [{ taskId: 'a', kernels: ['work.ipynb'] }] : []);
       };
+    },
+    'every save that is not complete reports what was lost': () => (step) => {
+      if (!step.from.matches('saving') || !step.to.matches('done')) return;
+      const result = step.move?.kind === 'answer' ? (step.move.output as SavedKernels) : null;
+      const expected = result?.unsaved === undefined ? (result?.failed.length === 0 ? [] : ['*']) : ['log'];
+      assert.deepEqual(fieldsOf(step, 'kernel.variables_lost').flatMap(({ variables }) => variables), expected);
     },
     'it ends without saving only if there is no kernel':
       () =>

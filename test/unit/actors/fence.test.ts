@@ -89,7 +89,7 @@ const effects: readonly (readonly [name: string, act: (ports: ReturnType<typeof 
   ['startJupyter', ({ shell }) => shell.startJupyter(node, signal)],
   ['stopJupyter', ({ shell }) => shell.stopJupyter(node, signal)],
   ['sendRoster', ({ shell }) => shell.sendRoster(node, { version: [1, 1], placement: 'leader', hosts: [] }, signal)],
-  ['saveKernels', ({ shell }) => shell.saveKernels(node, 1, signal)],
+  ['saveKernels', ({ shell }) => shell.saveKernels(node, { withinMs: 1, extraMs: 0 }, signal)],
   ['endKernels', ({ shell }) => shell.endKernels(node, signal)],
   ['tend', ({ shell }) => shell.tend(node, { mayServe: false }, signal)],
 ];

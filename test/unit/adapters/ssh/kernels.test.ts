@@ -53,9 +53,16 @@ test('an older image has no kernels to wait for, but an invalid response is a fa
   const commands = (output: string) => kernelCommands(scriptedPool({ 'kernels list': [output], 'kernels save': [output] }).pool);
   assert.deepEqual(await commands('').listKernels(node, signal), []);
   await assert.rejects(commands('{}').listKernels(node, signal), { code: 'REGENT_NODE_FAILED' });
-  await assert.rejects(commands('{}').saveKernels(node, 1_000, signal), { code: 'REGENT_NODE_FAILED' });
+  const deadline = { withinMs: 1_000, extraMs: 0 };
+  await assert.rejects(commands('{}').saveKernels(node, deadline, signal), { code: 'REGENT_NODE_FAILED' });
   const outcome = { saved: ['a'], failed: [{ id: 'b', reason: 'no space' }] };
-  assert.deepEqual(await commands(JSON.stringify(outcome)).saveKernels(node, 1_000, signal), outcome);
+  assert.deepEqual(await commands(JSON.stringify(outcome)).saveKernels(node, deadline, signal), outcome);
+  const partial = JSON.stringify({ ...outcome, unsaved: [{ id: 'a', variables: { 'x\u001b': 'it holds a file', y: 1 } }] });
+  const variables = [
+    { name: 'x?', reason: 'it holds a file' },
+    { name: 'y', reason: 'unknown' },
+  ];
+  assert.deepEqual((await commands(partial).saveKernels(node, deadline, signal)).unsaved, [{ id: 'a', variables }]);
 });
 
 test('stopping the kernels fails if their supervisor does', async () => {

@@ -3,6 +3,7 @@
 import argparse
 import asyncio
 import json
+import os
 import sys
 from contextlib import closing
 
@@ -19,7 +20,9 @@ def main() -> None:
     parser = argparse.ArgumentParser(prog="kernels")
     commands = parser.add_subparsers(dest="purpose", required=True)
     commands.add_parser("list", help="list this container's kernels")
-    commands.add_parser("save", help="interrupt busy kernels and save all variables").add_argument("timeoutS", type=float)
+    save = commands.add_parser("save", help="interrupt busy kernels and save all variables")
+    save.add_argument("timeoutS", type=float)
+    save.set_defaults(extraS=float(os.environ.get("REGENT_SAVE_EXTRA_S") or 0))
     commands.add_parser("end", help="kill all kernels and terminals")
     try:
         print(json.dumps(asyncio.run(ask(vars(parser.parse_args())))))

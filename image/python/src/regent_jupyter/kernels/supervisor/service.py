@@ -40,7 +40,7 @@ class Service:
                 case "list":
                     link.send(self._table.listing())
                 case "save":
-                    link.send(await save_all(self._table.kernels, request["timeoutS"]))
+                    link.send(await save_all(self._table.kernels, request["timeoutS"], request.get("extraS", 0)))
                 case "end":
                     self._end_all()
                     link.send(self._table.listing())

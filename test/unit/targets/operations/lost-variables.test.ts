@@ -1,0 +1,48 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { createEvent } from '../../../../src/domain/events/catalog.ts';
+import type { ClusterStatus } from '../../../../src/domain/monitoring/status.ts';
+import { kernelReporter } from '../../../../src/targets/operations/kernel-wait.ts';
+import { reportingLostVariables, warnAboutOldKernels } from '../../../../src/targets/operations/lost-variables.ts';
+import { createOutput, printResult, type Output } from '../../../../src/util/output.ts';
+
+const lastLine = 'regent: warning: not kept in a.ipynb: log, out (it holds a file)\n';
+
+function recording(json: boolean) {
+  const lines: string[] = [];
+  const stream = { write: (text: string) => lines.push(text) };
+  return { lines, output: createOutput({ json, quiet: true, redraw: false }, stream, stream) };
+}
+
+function moveTwice(output: Output) {
+  const fields = { kernels: ['a.ipynb', 'a.ipynb'], variables: ['log', 'out'], reasons: ['it holds a file', 'it holds a file'] };
+  const events = [1, 2].map((atMs) => ({ ...createEvent('kernel.variables_lost', { taskId: `t${atMs}`, ...fields }), atMs }));
+  const report = kernelReporter(output);
+  for (const decisions of [[], events]) report({ decisions, containers: [] } as unknown as ClusterStatus);
+}
+
+test('the JSON and the last lines of a move name each lost variable once', async () => {
+  const { lines, output } = recording(true);
+  await reportingLostVariables(output, (reporting) => {
+    moveTwice(reporting);
+    printResult(reporting, { name: 'lab' }, 'Done.');
+    return Promise.resolve(0);
+  });
+  const lostVariables = ['log', 'out'].map((name) => ({ kernel: 'a.ipynb', name, reason: 'it holds a file' }));
+  assert.deepEqual([JSON.parse(lines.at(-2) ?? ''), lines.at(-1)], [{ name: 'lab', lostVariables }, lastLine]);
+});
+
+test('a move that fails names them too', async () => {
+  const { lines, output } = recording(false);
+  await assert.rejects(reportingLostVariables(output, (reporting) => (moveTwice(reporting), Promise.reject(new Error('rolled back')))));
+  assert.equal(lines.at(-1), lastLine);
+});
+
+test('an upgrade warns only about the kernels of releases that pickle in a forked process', () => {
+  const warnings = ['0.5.0-ab', '0.6.0-ab', '0.7.0-ab', '0.60.0', null].map((version) => {
+    const { lines, output } = recording(true);
+    warnAboutOldKernels(version, output);
+    return lines.length;
+  });
+  assert.deepEqual(warnings, [1, 1, 0, 0, 0]);
+});
