@@ -1,4 +1,4 @@
-"""checkpoint_notebooks.py pandas|polars plain|checkpoints: runs an analysis in a new kernel without pauses, and prints its timings as JSON."""
+"""checkpoint_notebooks.py pandas|polars plain|checkpoints: runs an analysis in a new kernel without pauses, and prints JSON timings."""
 
 import json
 import statistics
