@@ -15,6 +15,7 @@ const titlesByFile: Readonly<Record<string, readonly string[]>> = {
   'contract/calico-isolation': ['an unlabelled endpoint is reported as open', 'an address alone does not identify an endpoint'],
   'contract/clean-brick': ['at any step, the brick cleanup'],
   'contract/mesos-credentials': ["refuses the agents' principal everywhere else"],
+  'jupyter/compat/variables': ['variables'],
   'jupyter/features/kernels': [
     'kernels in real containers',
     'cells run once and in order although their client closes at once',
@@ -31,11 +32,12 @@ export const regressions: ReadonlyMap<string, readonly string[]> = new Map(
 );
 
 /** These files start first, so that the others run while they wait. */
-export const longestRegressions = /\/(outputs|stale-reads)\.test/;
+export const longestRegressions = /\/(outputs|stale-reads|variables)\.test/;
 
 /** pytest's node ids of such tests that have the marker `slow`. */
 export const pythonRegressions: readonly string[] = [
   'checkpoint/test_failures.py::test_an_outage_of_the_share_during_a_save_keeps_the_saved_values',
+  'checkpoint/test_isolation.py::test_an_unfinished_move_keeps_what_a_callback_has_changed_since_the_checkpoint',
   'checkpoint/test_releases.py::test_a_frame_that_pandas_2_saved_is_right_in_pandas_3_or_has_a_reason',
   'packages/test_packages.py::test_a_backup_fails_if_it_misses_the_manifest',
 ].map((id) => `image/python/tests/${id}`);
