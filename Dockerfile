@@ -11,7 +11,7 @@ RUN grep -rlIZP '\r$' . | xargs -0r sed -i 's/\r$//' \
   && mv container /opt/container
 
 FROM ${BASE_IMAGE}
-# A build cannot create the mount namespaces in which the launcher installs packages and builds the node image. The first start builds that.
+# A build cannot create the mount namespaces in which Regent builds the node image, so the first start builds it.
 RUN apt-get update \
   && DEBIAN_FRONTEND=noninteractive apt-get install --yes --no-install-recommends \
     bindfs ca-certificates conntrack containerd docker-cli docker.io e2fsprogs glusterfs-cli glusterfs-client glusterfs-server \
@@ -21,9 +21,12 @@ RUN apt-get update \
   && rm -rf /var/lib/apt/lists/*
 
 COPY --from=source /opt/regent /opt/regent
-# The launcher installs what `demo` needs: Node, the modules and the inspector's page. Regent then only prints its version.
+# The launcher installs Node and the modules for any command. The second step builds the inspector's page.
 RUN ln -s /opt/regent/regent /usr/local/bin/regent \
-  && REGENT_CACHE=/var/tmp/regent regent --version demo \
+  && export REGENT_CACHE=/var/tmp/regent \
+  && regent --version \
+  && /opt/regent/node_modules/.bin/node --eval \
+    "import { installNeeds } from '/opt/regent/src/provision/needs/install.ts'; await installNeeds({ page: true }, console.error)" \
   && rm -rf /var/tmp/regent /root/.cache
 
 COPY --from=source /opt/container /opt/container

@@ -2,8 +2,7 @@
 import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { pageFolder } from '../src/inspector/built-page.ts';
-import { installationRoot } from '../src/util/installation.ts';
+import { installationRoot, pageFolder } from '../src/util/installation.ts';
 import { leave } from '../src/cli/leave.ts';
 
 async function fail(message: string): Promise<never> {
@@ -14,7 +13,7 @@ async function fail(message: string): Promise<never> {
 const vite = join(installationRoot, 'node_modules/vite/bin/vite.js');
 if (!existsSync(vite)) await fail('the dependencies are not installed. Run `npm ci` first.');
 
-// The build takes seconds, so it runs every time. It removes the launcher's stamp with the old page.
+// The build takes seconds, so it runs every time. It removes the old page's stamp, so `./regent` builds it again.
 const config = join(installationRoot, 'src/inspector/vite.config.ts');
 const build = spawnSync(process.execPath, [vite, 'build', '--config', config, '--outDir', pageFolder, '--logLevel', 'error'], {
   stdio: ['ignore', process.stderr, 'inherit'],

@@ -1,4 +1,4 @@
-/** Builds the page of a cluster into the folder that the launcher names (`--outDir`). */
+/** Builds the page of a cluster into the folder that `--outDir` names. */
 import { join } from 'node:path';
 import { pageConfig } from '#inspector/vite.config.ts';
 

@@ -4,6 +4,9 @@ import { join, resolve } from 'node:path';
 
 export const installationRoot: string = resolve(import.meta.dirname, '../..');
 
+/** The inspector's built page. It is beside the modules that it is built from, because checkouts may share a cache. */
+export const pageFolder: string = join(installationRoot, 'node_modules/.regent-page');
+
 export const { version } = JSON.parse(readFileSync(join(installationRoot, 'package.json'), 'utf8')) as { readonly version: string };
 
 /** The launcher writes this marker when it copies an npm package. A checkout has none. */

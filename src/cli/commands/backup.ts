@@ -5,8 +5,11 @@ import { findTarget } from '../../targets/find-target.ts';
 import { Progress, table, warn, printResult, type Output } from '../../util/output.ts';
 import { readBackups } from '../../targets/backup/list.ts';
 import type { Options } from '../../config/options.ts';
+import { backupPrograms, provideNeeds } from '../../provision/needs/needs.ts';
 
 export async function backup(options: Options, output: Output, [action]: readonly string[]): Promise<number> {
+  // A daemon at a given address runs restic on its own host.
+  if ((options['endpoint'] ?? options['socket']) === undefined) await provideNeeds({ programs: backupPrograms }, output);
   await (action === 'list' ? list : create)(options, output);
   return 0;
 }

@@ -5,18 +5,22 @@ import type { Options } from '../../config/options.ts';
 import { untilInterrupted } from '../../util/interrupted.ts';
 import { speeds, startDemo } from '../../demo/start.ts';
 import { integerOption } from '../integer-option.ts';
+import { provideNeeds } from '../../provision/needs/needs.ts';
 
 type DemoOptions = Options & { readonly speed: string; readonly nodes: string; readonly seed?: string; readonly port: string };
 
-export async function demo(options: DemoOptions, { out, err, json, quiet }: Output): Promise<number> {
+export async function demo(options: DemoOptions, output: Output): Promise<number> {
+  const { out, err, json, quiet } = output;
   const { speed, nodes, seed, port } = options;
-  const interrupted = untilInterrupted();
-  const running = await startDemo({
+  const settings = {
     speed: oneOf('speed', speed, speeds),
     size: oneOf('nodes', nodes, [3, 4, 5, 6, 7, 8, 9]),
     seed: integerOption('seed', seed ?? Math.floor(Math.random() * 1_000_000), 0, 2 ** 31 - 1),
     port: integerOption('port', port, 0, 65_535),
-  });
+  };
+  await provideNeeds({ page: true }, output);
+  const interrupted = untilInterrupted();
+  const running = await startDemo(settings);
   if (json) out(`${JSON.stringify({ url: running.url, seed: running.world.feed.seed })}\n`);
   else out(`inspector: ${running.url}\n`);
   if (!quiet && !json) {

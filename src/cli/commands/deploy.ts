@@ -8,6 +8,7 @@ import { fileArgument } from '../file-argument.ts';
 import { planText, printDeployed } from '../../targets/servers/workstation/report.ts';
 import { warnAboutOldKernels } from '../../targets/operations/lost-variables.ts';
 import { printResult, type Output } from '../../util/output.ts';
+import { provideNeeds } from '../../provision/needs/needs.ts';
 
 type DeployOptions = Options & { readonly dryRun?: boolean; readonly yes?: boolean };
 
@@ -31,6 +32,7 @@ export async function deploy(options: DeployOptions, output: Output, args: reado
     return true;
   };
 
+  await provideNeeds({ page: true }, output);
   const deployed = await converge(file, options, output, { approve });
   if (deployed !== null) printDeployed(deployed, output);
   else if (!dryRun) output.out('Nothing was changed.\n');

@@ -7,16 +7,21 @@ import { runQuietly } from '../../util/phase.ts';
 import type { Options } from '../../config/options.ts';
 import { printResult, type Output } from '../../util/output.ts';
 import { daysSince } from '../../provision/image/age.ts';
+import { provideNeeds } from '../../provision/needs/needs.ts';
+import { checkHostFor } from '../../targets/local/needs.ts';
+import { clusterPrograms } from '../../targets/local/host-checks.ts';
 
-type ImageOptions = Options & { readonly config?: string };
+type ImageOptions = Options & { readonly config?: string; readonly renew?: boolean };
 
-/** Builds the node image if it is missing, and prints its tag and path. The launcher handles `--renew`. */
+/** Builds the node image if it is missing, and prints its tag and path. */
 export async function image(options: ImageOptions, output: Output): Promise<number> {
-  const { config } = options;
-  const { tag, path, basePath } =
-    config !== undefined
-      ? await (await import('../../targets/servers/workstation/image.ts')).buildImageFor(config)
-      : await provideDefaultImage();
+  const { config, renew = false } = options;
+  checkHostFor('image', 'image');
+  const packages =
+    config === undefined ? defaultPackages : (await import('../../targets/servers/workstation/image.ts')).readImagePackages(config);
+  // With the programs too, a later `up` needs no network.
+  await provideNeeds({ programs: clusterPrograms, image: packages, renew }, output);
+  const { tag, path, basePath } = config === undefined ? await provideDefaultImage() : await provideImage(undefined, packages, runQuietly);
   const made = statSync(basePath).mtime;
   printResult(output, { tag, path, made }, `${tag}, ${describeAge(made)}\n${path}`);
   return 0;

@@ -13,6 +13,7 @@ import { printResult, type Output } from '../../util/output.ts';
 import type { Options } from '../../config/options.ts';
 import { untilInterrupted } from '../../util/interrupted.ts';
 import { recordingStartIn } from '../report/incident.ts';
+import { provideNeeds } from '../../provision/needs/needs.ts';
 
 type InspectOptions = Options & {
   readonly open?: boolean;
@@ -48,6 +49,7 @@ export async function inspect(options: InspectOptions, output: Output, [file]: r
     if (isRelayed) await serveUntilInterrupted(output);
     return 0;
   }
+  await provideNeeds({ page: true }, output);
   const server = await startAlone({
     token: randomBytes(24).toString('hex'),
     ...builtPage(),

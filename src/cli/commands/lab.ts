@@ -8,6 +8,7 @@ import type { Protocol } from '../../labs/labs.ts';
 import type { Output } from '../../util/output.ts';
 import type { Options } from '../../config/options.ts';
 import { integerOption } from '../integer-option.ts';
+import { provideNeeds } from '../../provision/needs/needs.ts';
 
 type LabOptions = Options & {
   readonly name: string;
@@ -41,6 +42,7 @@ export async function lab(options: LabOptions, output: Output, [name]: readonly 
       throw new UsageError(`${flagOf(one)} and ${flagOf(other)} cannot be combined`, { next: 'Run: ./regent lab --help' });
     }
   }
+  await provideNeeds({ page: options.inspect === true }, output);
   if (options.list === true) return list(protocol, output);
   if (options.check === true) return check(protocol, output);
   if (options.mutant !== undefined) return counterexample(protocol, options.mutant, options, output);

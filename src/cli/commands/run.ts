@@ -2,14 +2,17 @@ import { statSync } from 'node:fs';
 import { restartIfCompiled } from '../../util/compile-cache.ts';
 import type { Options } from '../../config/options.ts';
 import { settingsToRun, sourcesOf } from '../../config/sources.ts';
+import type { Output } from '../../util/output.ts';
 import { prepareDaemon } from '../../targets/daemon-mode.ts';
+import { backupPrograms, provideNeeds } from '../../provision/needs/needs.ts';
 
 type RunOptions = Options & { readonly config?: string };
 
-export async function run(options: RunOptions): Promise<number> {
+export async function run(options: RunOptions, output: Output): Promise<number> {
   const sources = sourcesOf(options, process.env);
   const given = settingsToRun(sources);
   const isEgressGiven = sources.some(({ values }) => values['egress'] !== undefined);
+  await provideNeeds({ page: true, programs: given.backupRepository === undefined ? {} : backupPrograms }, output);
   const { runDaemon } = await import('../../daemon/daemon.ts');
   const { settings, features } = await prepareDaemon(given, options.config, isEgressGiven);
   // The restarted process could not read a pipe again.

@@ -15,6 +15,7 @@ import { isListed } from '../../domain/egress/rules.ts';
 import { shellQuote } from '../../util/shell.ts';
 import { describeFolder, recordedFolders } from '../../provision/data-folders/folder.ts';
 import { clusterPaths } from '../../targets/local/description.ts';
+import { checkHostFor } from '../../targets/local/needs.ts';
 
 export async function up(options: Options, output: Output): Promise<number> {
   const startedMs = performance.now();
@@ -24,6 +25,7 @@ export async function up(options: Options, output: Output): Promise<number> {
     throw new UsageError('the configuration lists hosts, but `up` starts a cluster on this machine', {
       next: 'Run `./regent deploy FILE`.',
     });
+  checkHostFor('up');
   deferToRunningVersion(name, options['config'], output);
   exitOnInterrupt(output.err, `Repeat the command to continue, or run ${hint('down', name)} to stop what has started.`);
   const cluster = await startCluster(options, output);

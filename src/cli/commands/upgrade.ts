@@ -4,12 +4,14 @@ import { kernelWaitOf } from '../../targets/operations/kernel-wait.ts';
 import { warnAboutOldKernels } from '../../targets/operations/lost-variables.ts';
 import type { UpgradePlan } from '../../targets/operations/upgrade-plan.ts';
 import type { Output } from '../../util/output.ts';
+import { provideNeeds } from '../../provision/needs/needs.ts';
 
 export async function upgrade(options: Options & { readonly dryRun?: boolean }, output: Output): Promise<number> {
   const { dryRun = false } = options;
   // Reject an invalid --timeout before anything is planned.
   kernelWaitOf(options);
   const target = await targetToUpgrade(options);
+  await provideNeeds({ page: true }, output);
   const plan = await target.upgrade(options, output, (proposed) => {
     if (!output.json) output.out(planText(proposed));
     if (proposed.strategy === 'rolling' || proposed.strategy === 'manual') warnAboutOldKernels(proposed.from, output);

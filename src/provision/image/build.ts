@@ -5,11 +5,10 @@
  *     node src/provision/image/build.ts            builds what is missing; prints {tag, path} as JSON
  *     node src/provision/image/build.ts --print    prints {tag, path} without building
  *     node src/provision/image/build.ts --renew    downloads Debian's packages again, to get their updates
- *     node src/provision/image/build.ts --lower-layers    builds only etcd and the base
  */
 import { createHash } from 'node:crypto';
 import { createReadStream, existsSync } from 'node:fs';
-import { cp, link, mkdir, readdir, readFile, rename, rm, stat, symlink, writeFile } from 'node:fs/promises';
+import { cp, link, mkdir, readdir, rename, rm, stat, symlink, writeFile } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 
 import { MachineError } from '../../domain/errors.ts';
@@ -31,9 +30,10 @@ import {
   type NodeImage,
   type NotebookPackages,
 } from './image.ts';
+import { hasReportScripts } from '../needs/report-scripts.ts';
 import { installWheel } from './own-wheel.ts';
 import { resolvePackages } from './packages.ts';
-import { runDownload, inTemporaryFolder, logToStderr, packLayer, run, timed } from './steps.ts';
+import { runDownload, inTemporaryFolder, logToStderr, packLayer, run, settleAll, timed } from './steps.ts';
 import { refuseUnsupported } from './unsupported.ts';
 import { fetchWheels } from './wheels.ts';
 
@@ -67,8 +67,13 @@ export async function buildImage(
   return image;
 }
 
-/** Builds etcd and the base, if they are missing. This needs no npm module, so the launcher runs it beside its other steps. */
-async function buildLowerLayers(cache: string, log: (line: string) => void, packages: NotebookPackages, renewed?: string): Promise<void> {
+/** Builds etcd and the base, if they are missing. They take longest, so a first start builds them beside its other steps. */
+export async function buildLowerLayers(
+  cache: string,
+  log: (line: string) => void,
+  packages: NotebookPackages,
+  renewed?: string,
+): Promise<void> {
   const image = nodeImage(cache, packages, renewed);
   if (!image.exists && packages.kind === 'full') requireCpuForNumpy();
   await mkdir(dirname(image.path), { recursive: true });
@@ -106,11 +111,6 @@ async function buildBase(cache: string, kind: NotebookPackages['kind'], target: 
     ]);
     await rename(tar, target);
   });
-}
-
-/** Waits for all steps, so that none outlives its temporary folder. @throws the error of the first failed step in the list */
-async function settleAll(steps: readonly Promise<unknown>[]): Promise<void> {
-  for (const result of await Promise.allSettled(steps)) if (result.status === 'rejected') throw result.reason;
 }
 
 /**
@@ -152,15 +152,14 @@ async function packArchive(cache: string, image: NodeImage, renewed: string | un
       .flatMap(({ path, basePath, debianPath, addedPath }) => [path, basePath, debianPath ?? path, addedPath ?? path])
       .map((path) => basename(path)),
   );
-  for (const marker of ['stamp', renewedFile]) kept.add(marker);
+  kept.add(renewedFile);
   for (const file of await readdir(dirname(image.path))) {
     if (!kept.has(file)) await rm(join(dirname(image.path), file), { recursive: true, force: true });
   }
 }
 
 async function copyReportScripts(rootfs: string): Promise<void> {
-  const listIn = (folder: string): Promise<string> => readFile(join(folder, 'report-scripts.txt'), 'utf8').catch(() => '');
-  if ((await listIn(reportScriptsDirectory)) !== (await listIn(imageSources)))
+  if (!hasReportScripts())
     throw new MachineError('cannot build the node image: the scripts for reports are missing', { next: 'Run `./regent image`.' });
   await cp(reportScriptsDirectory, join(rootfs, 'opt/jupyter/share/jupyter/report-scripts'), { recursive: true, dereference: true });
 }
@@ -174,7 +173,6 @@ async function sha256(file: string): Promise<string> {
 export async function main(): Promise<void> {
   try {
     const cache = cacheDirectory();
-    if (process.argv.includes('--lower-layers')) return await buildLowerLayers(cache, logToStderr, defaultPackages);
     const { tag, path } = process.argv.includes('--print')
       ? nodeImage(cache)
       : await buildImage(cache, logToStderr, defaultPackages, process.argv.includes('--renew') ? new Date().toISOString() : undefined);

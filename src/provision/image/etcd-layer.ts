@@ -7,12 +7,13 @@
  * copy on a host links to it.
  */
 import { existsSync } from 'node:fs';
-import { mkdir, readFile, rename, writeFile } from 'node:fs/promises';
+import { mkdir, rename, writeFile } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 
 import { MachineError, errorMessageOf } from '../../domain/errors.ts';
 import { imageSources } from './image.ts';
 import { runDownload, inTemporaryFolder, packLayer, run, timed } from './steps.ts';
+import { tryRead } from '../../util/files.ts';
 
 type Log = (line: string) => void;
 
@@ -95,10 +96,12 @@ const reasonOf = (output: string): string => /(?:^|: )E: (.*)/m.exec(output)?.[1
 
 /** Installs the programs of `layer` in the cache's `bin/`, replacing those of any other layer. */
 export async function installEtcd(cache: string, layer: string): Promise<void> {
+  if (!isEtcdInstalled(cache, layer)) await extractPrograms(cache, layer);
+}
+
+export function isEtcdInstalled(cache: string, layer: string): boolean {
   const bin = join(cache, 'bin');
-  const stamp = join(bin, 'etcd.stamp');
-  const isComplete = existsSync(stamp) && programs.every((program) => existsSync(join(bin, program)));
-  if (!isComplete || (await readFile(stamp, 'utf8')) !== basename(layer)) await extractPrograms(cache, layer);
+  return tryRead(join(bin, 'etcd.stamp')) === basename(layer) && programs.every((program) => existsSync(join(bin, program)));
 }
 
 async function extractPrograms(cache: string, layer: string): Promise<void> {

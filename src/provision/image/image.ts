@@ -63,7 +63,7 @@ export const rootfsDirectory: string = join(imageSources, 'rootfs');
 /** The sources of the JupyterLab extension, which is built into the top layer. */
 export const extensionDirectory: string = join(imageSources, 'extension');
 
-/** The browser scripts that reports embed. The launcher downloads those that image/report-scripts.txt lists. */
+/** The browser scripts that reports embed, as image/report-scripts.txt lists them. */
 export const reportScriptsDirectory: string = join(imageSources, '../node_modules/.regent-report-scripts');
 
 /** The Python distribution, whose wheel is installed into the top layer. */

@@ -26,6 +26,11 @@ export async function inTemporaryFolder(cache: string, work: (folder: string) =>
   }
 }
 
+/** Waits for all steps, so that none outlives its temporary folder. @throws the error of the first failed step in the list */
+export async function settleAll(steps: readonly Promise<unknown>[]): Promise<void> {
+  for (const result of await Promise.allSettled(steps)) if (result.status === 'rejected') throw result.reason;
+}
+
 interface StepOptions {
   /** The step's TMPDIR, from `inTemporaryFolder`. The step may execute programs and open devices in it. */
   readonly folder?: string;
@@ -73,7 +78,8 @@ export async function run(program: string, args: string[], { folder, usesApt = f
   const wrappers = [...(folder === undefined ? [] : ['in-build-folder.sh']), ...(usesApt ? ['with-debian-keys.sh'] : [])];
   const [command = program, ...rest] = [...wrappers.map((script) => join(imageSources, script)), program, ...args];
   return new Promise((resolve, reject) => {
-    const child = spawn(command, rest, { stdio: ['ignore', 'pipe', 'pipe'], env });
+    // In `/`, a program finds none of the caller's settings.
+    const child = spawn(command, rest, { cwd: '/', stdio: ['ignore', 'pipe', 'pipe'], env });
     let output = '';
     // mmdebstrap sends the output of its hooks to standard error.
     for (const input of [child.stdout, child.stderr])

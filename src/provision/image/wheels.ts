@@ -10,7 +10,7 @@ import { runDownload } from './steps.ts';
 /** How long to wait for another process that downloads the same wheels. */
 const downloadWaitMs = 3_600_000;
 
-/** A Python with pip; the launcher installs one if the machine has none. */
+/** A Python with pip: the cache's own, if it has one. */
 export function pythonOf(cache: string): string {
   const own = join(cache, 'python/bin/python3');
   return existsSync(own) ? own : 'python3';

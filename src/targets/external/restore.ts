@@ -17,6 +17,7 @@ import { openBackup, type RestoreRequest } from '../backup/open-backup.ts';
 import { requireRoot } from '../../util/require-root.ts';
 import { exitOnInterrupt } from '../../util/interrupted.ts';
 import type { Options } from '../../config/options.ts';
+import { backupPrograms, provideNeeds } from '../../provision/needs/needs.ts';
 
 /**
  * Restores a backup for a cluster of `regent run`.
@@ -27,6 +28,7 @@ export async function restoreForRun(request: RestoreRequest, output: Output): Pr
   const share = absolutePath(String(options.share));
   const folder = absolutePath(String(options.configDir));
   requireRoot();
+  await provideNeeds({ programs: backupPrograms }, output);
   const job = await openBackup(request);
   exitOnInterrupt(output.err, 'Repeat the command to continue.');
   const { name, backup, manifest } = job;

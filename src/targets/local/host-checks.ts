@@ -18,8 +18,8 @@ import { zooKeeperPorts } from './zookeeper.ts';
 export const isRoot = process.getuid?.() === 0;
 export const needsRoot = skipped('not checked without root', 'Run this command with sudo.');
 
-/** The same free space that the launcher requires. */
-const diskMib = 3072;
+/** The free space that `up` requires, for the state and for the cache. */
+export const diskMib = 3072;
 const controlPlaneMib = 1024;
 /** File systems that cannot hold a cluster's state, by their magic number in statfs(2). */
 const unsuitable: Readonly<Record<number, string>> = { 0x794c7630: 'overlayfs', 0x6969: 'NFS', 0x01021994: 'tmpfs' };
@@ -42,6 +42,15 @@ export const programPackages: Readonly<Record<string, string>> = {
   nsenter: 'util-linux',
   unshare: 'util-linux',
   mount: 'mount',
+};
+/** What `up` installs: those programs, and the ones that only some operations run. */
+export const clusterPrograms: Readonly<Record<string, string>> = {
+  ...programPackages,
+  python3: 'python3',
+  ssh: 'openssh-client',
+  ipset: 'ipset',
+  modprobe: 'kmod',
+  ps: 'procps',
 };
 const containerAdvice = "A container needs the options in Regent's compose.yaml. See docs/docker-compose.md.";
 const kernelAdvice = (modules: string): string =>
@@ -75,13 +84,8 @@ export function hostChecks({ name, nodes, mem, masters }: Settings): Checks {
     'cache-disk': () => checkDisk(cacheDirectory(), diskMib),
     programs: () =>
       checkPrograms({
-        ...programPackages,
+        ...clusterPrograms,
         mmdebstrap: 'mmdebstrap',
-        python3: 'python3',
-        ssh: 'openssh-client',
-        ipset: 'ipset',
-        modprobe: 'kmod',
-        ps: 'procps',
         ...(masters > 1 && { java: 'default-jre-headless' }),
       }),
     docker: () => (isPodman() ? error('the docker command is Podman', 'Run: apt-get remove podman-docker') : null),
@@ -210,7 +214,7 @@ function hasFileSystem(type: string): boolean {
 }
 
 /** Whether `docker` is Podman, which provides it as a link or as a short script. */
-function isPodman(): boolean {
+export function isPodman(): boolean {
   const docker = findProgram('docker');
   if (docker === undefined) return false;
   return basename(realpathSync(docker)).startsWith('podman') || (statSync(docker).size < 65_536 && readFileSync(docker).includes('podman'));

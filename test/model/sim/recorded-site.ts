@@ -8,7 +8,7 @@ import { IncidentLibrary } from '../../../src/daemon/incidents/library.ts';
 import { recallLeaders } from '../../../src/daemon/incidents/recall-leaders.ts';
 import { IncidentRecorder } from '../../../src/daemon/incidents/recorder.ts';
 import { withFailovers, type Failover } from '../../../src/domain/monitoring/failovers.ts';
-import { pageFolder } from '../../../src/inspector/built-page.ts';
+import { pageFolder } from '../../../src/util/installation.ts';
 import { createClusterFacts } from '../../../src/inspector/cluster-facts.ts';
 import { watchFailovers } from '../../../src/inspector/failovers/watch.ts';
 import { isQuiet } from '../../../src/inspector/health.ts';

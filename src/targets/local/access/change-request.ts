@@ -31,6 +31,8 @@ import { imageFlags, readImageInputs, valuesInEffect } from '../lifecycle/start-
 import { dataProblems, describeFolder, recordedFolders } from '../../../provision/data-folders/folder.ts';
 import { checkDataFolders, showDataFolders } from '../data-folders.ts';
 import { upkeepLockWaitMs, withLock } from '../../../util/lock.ts';
+import { provideNeeds } from '../../../provision/needs/needs.ts';
+import { dataPrograms, imageToBuild } from '../needs.ts';
 
 const changeable = settingSpecs.filter(({ commands }) => commands.includes('apply')).map(({ flag }) => flag);
 
@@ -76,6 +78,7 @@ export async function localRequest({ name, api }: Cluster, options: Options, out
   async function loadImage(): Promise<string> {
     const phase = phasesOf(output);
     const plan = { settings, imageInputs, runningImage: null, previousRequirements: saved.imageInputs['requirements'] };
+    await provideNeeds({ image: imageToBuild(plan) }, output);
     const { imageTag: tag, imagePath } = await localSettings(plan, phase, warn);
     if (tag === cluster.image) return tag;
     // An interrupted attempt may have left other content under this tag.
@@ -92,6 +95,7 @@ export async function localRequest({ name, api }: Cluster, options: Options, out
     ],
     async execute(rollOut) {
       if (isNamed('data')) {
+        if (folders.length > 0) await provideNeeds({ programs: dataPrograms }, output);
         await withLock(name, upkeepLockWaitMs, async () => {
           await saveSettings(name, { saved: savedValues(['data']), daemon: savedValues(['data']) });
           await showDataFolders(cluster, folders);

@@ -9,6 +9,8 @@ import { phasesOf, type Output } from '../../../util/output.ts';
 import { localSettings } from './start-settings.ts';
 import { planStart, savePlan } from './start-plan.ts';
 import type { Options } from '../../../config/options.ts';
+import { provideNeeds } from '../../../provision/needs/needs.ts';
+import { checkHostFor, needsToStart } from '../needs.ts';
 
 export interface Infrastructure {
   readonly cluster: LocalCluster;
@@ -19,10 +21,12 @@ export interface Infrastructure {
 }
 
 export async function startInfrastructure(options: Options, output: Output): Promise<Infrastructure> {
+  checkHostFor('rig up');
   const plan = planStart(options, output);
   const given = plan.settings;
   const warn = (message: string): void => output.err(`regent: ${message}\n`);
   if (options['mesos'] !== undefined && given.mesos !== undefined) refuseLoopback(given.mesos);
+  await provideNeeds(needsToStart(plan), output);
   const notebookDir = await notebookDirToStart(plan, warn);
   const phases = phasesOf(output);
   if (!output.quiet && !output.json) output.err(`regent: rig ${given.name}\n`);

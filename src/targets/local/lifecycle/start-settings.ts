@@ -15,7 +15,7 @@ import { versions } from '../versions/store.ts';
 import { imageArchive, provideImage } from '../../../provision/image/provide.ts';
 import { warnOfUnsupported } from '../../../provision/image/unsupported.ts';
 
-interface ImagePlan extends Pick<SavedSettings, 'imageInputs'> {
+export interface ImagePlan extends Pick<SavedSettings, 'imageInputs'> {
   readonly settings: Settings;
   readonly runningImage: string | null;
   readonly lastImage?: string;

@@ -43,6 +43,8 @@ import { makeCertificate, ownCertificate } from '../../../adapters/tls/own-certi
 import { TlsFiles } from '../../../util/tls-files.ts';
 import { readStatus } from '../access/api.ts';
 import { checkDataFolders, showDataFolders } from '../data-folders.ts';
+import { provideNeeds } from '../../../provision/needs/needs.ts';
+import { needsToStart } from '../needs.ts';
 
 /** How long the cluster may take to become healthy once its infrastructure is ready. */
 const healthyTimeoutMs = 120_000;
@@ -84,7 +86,9 @@ export async function startCluster(
   checkBackupSettings(plan);
   // A saved file that has since been lost fails the notifications, but not the cluster.
   if (settings.notify !== undefined && 'notify' in plan.explicit && !('notify' in plan.inherited)) await readNotifyConfig(settings.notify);
-  await checkStart(settings);
+  await checkSettings(settings);
+  await provideNeeds(needsToStart(plan), output);
+  await checkMachine(clusterPaths(name).state);
   const notebookDir = await notebookDirToStart(plan, warn);
   const dataFolders = await checkDataFolders(plan, options['config']);
   const existing = readDescription(name);
@@ -157,6 +161,11 @@ export async function startCluster(
 
 /** Checks the settings' files and the machine, and changes nothing. */
 export async function checkStart(settings: Settings): Promise<void> {
+  await checkSettings(settings);
+  await checkMachine(clusterPaths(settings.name).state);
+}
+
+async function checkSettings(settings: Settings): Promise<void> {
   const access = readMesosAccess({ ...settings, mesos: settings.mesos ?? '' });
   readOidcClient(settings);
   const { tlsCert, tlsKey } = settings;
@@ -170,7 +179,6 @@ export async function checkStart(settings: Settings): Promise<void> {
     });
   }
   if (settings.mesos !== undefined) await findMaster(access);
-  await checkMachine(clusterPaths(settings.name).state);
 }
 
 async function checkMetricsPorts({ metrics, standbys }: Settings): Promise<void> {

@@ -37,6 +37,9 @@ import { requireRoot } from '../../../util/require-root.ts';
 import { exitOnInterrupt } from '../../../util/interrupted.ts';
 import type { Options } from '../../../config/options.ts';
 import { labUrl, withToken } from '../../../daemon/lab-url.ts';
+import { backupPrograms, provideNeeds } from '../../../provision/needs/needs.ts';
+import { checkHostFor } from '../needs.ts';
+import { clusterPrograms } from '../host-checks.ts';
 
 /** The settings of `run` that describe the site's own Mesos, network and storage. */
 const siteFlags = /^(mesos.*|containerizer|image|pool|storage.*|stall-ms)$/;
@@ -44,6 +47,9 @@ const siteFlags = /^(mesos.*|containerizer|image|pool|storage.*|stall-ms)$/;
 /** @throws {RegentError} `REGENT_CLUSTER_EXISTS` or `REGENT_RESTORE_UNFINISHED`, before anything is changed */
 export async function restoreLocally(request: RestoreRequest, output: Output): Promise<void> {
   requireRoot();
+  checkHostFor('restore');
+  // The backup's settings determine the other needs.
+  await provideNeeds({ programs: { ...clusterPrograms, ...backupPrograms } }, output);
   const job = await openBackup(request, (name) => readRestoreRecord(name)?.backupId);
   exitOnInterrupt(output.err, 'Repeat the command to continue.');
   await restoreJob(job, { ...request.options, name: job.name }, withClusterName(output, job.name, process.env));

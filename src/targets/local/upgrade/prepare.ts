@@ -9,11 +9,14 @@ import { commandVersion } from '../../../provision/versions/manifest.ts';
 import { phasesOf, type Output } from '../../../util/output.ts';
 import { localSettings } from '../lifecycle/start-settings.ts';
 import type { StartPlan } from '../lifecycle/start-plan.ts';
+import { provideNeeds } from '../../../provision/needs/needs.ts';
+import { needsToStart } from '../needs.ts';
 
 export const prepareStep = 'install this version and its node image beside the running ones';
 
 /** Does everything that needs the network or much disk space, without affecting the running cluster. */
 export async function prepareUpgrade(cluster: LocalCluster, plan: StartPlan, output: Output): Promise<LocalSettings> {
+  await provideNeeds(needsToStart(plan), output);
   const phase = phasesOf(output);
   const wanted = await localSettings(plan, phase, (message) => output.err(`regent: ${message}\n`));
   return phase(`install Regent ${commandVersion()}`, async () => {

@@ -19,10 +19,18 @@ import { runIfApproved, type UpgradePlan, type ApproveUpgrade } from '../../oper
 import { canResumeRestart, planRestart, planResumedRestart } from './by-restart.ts';
 import { planRolling } from './rolling.ts';
 import type { Options } from '../../../config/options.ts';
+import { provideNeeds } from '../../../provision/needs/needs.ts';
+import { checkHostFor } from '../needs.ts';
+import { clusterPrograms } from '../host-checks.ts';
 
 /** Upgrades a local cluster. Holds a lock from planning to the end, so that only one upgrade of the cluster runs. */
-export function upgradeLocal(name: string, options: Options, output: Output, approve: ApproveUpgrade): Promise<UpgradePlan> {
+export async function upgradeLocal(name: string, options: Options, output: Output, approve: ApproveUpgrade): Promise<UpgradePlan> {
   requireRoot();
+  if (options['dryRun'] !== true) {
+    checkHostFor('upgrade');
+    // The plan checks for these. The other needs are installed when it runs.
+    await provideNeeds({ programs: clusterPrograms }, output);
+  }
   const upgrade = async (): Promise<UpgradePlan> => runIfApproved(await planLocal(name, kernelWaitOf(options), output), approve, output);
   return withLock(`the upgrade of ${name}`, 0, upgrade);
 }

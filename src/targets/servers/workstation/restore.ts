@@ -8,11 +8,13 @@ import { openBackup, type RestoreRequest } from '../../backup/open-backup.ts';
 import { sourcesOf } from '../../../config/sources.ts';
 import { UsageError } from '../../../domain/errors.ts';
 import { warnOfRestoredState } from '../../backup/restore-job.ts';
+import { backupPrograms, provideNeeds } from '../../../provision/needs/needs.ts';
 
 export async function restoreToServers(path: string, request: RestoreRequest, output: Output): Promise<void> {
   const { options } = request;
   const [overridden] = Object.keys(sourcesOf(options, process.env).at(-1)?.values ?? {});
   if (overridden !== undefined) throw new UsageError(`--${overridden} does not apply to servers`, { next: `Set it in ${path}.` });
+  await provideNeeds({ page: true, programs: backupPrograms }, output);
   const { repository, backup, manifest } = await openBackup(request);
   const file = readClusterFile(path);
   warnOfRestoredState(manifest, output);
