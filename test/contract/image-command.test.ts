@@ -8,8 +8,7 @@ import { installationRoot } from '../../src/util/installation.ts';
 import { command } from '../../src/util/process.ts';
 import { noNode } from './ports/real-node.ts';
 
-// The launcher's stamp does not change if the archive is deleted, or if a source's mode changes the tag.
-test('`image` builds an archive that the launcher takes for built', { skip: noNode }, async (t) => {
+test('`image` builds a missing archive from the cached layers', { skip: noNode }, async (t) => {
   const cache = mkdtempSync(join(cacheDirectory(), 'image-command-'));
   t.after(() => rmSync(cache, { recursive: true }));
   mkdirSync(join(cache, 'image'));

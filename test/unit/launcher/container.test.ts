@@ -8,6 +8,7 @@ import { after, test } from 'node:test';
 import { parse } from 'yaml';
 import { gatherSettings } from '../../../src/config/sources.ts';
 import { labUrl } from '../../../src/daemon/lab-url.ts';
+import { clusterPrograms } from '../../../src/targets/local/host-checks.ts';
 import { installationRoot } from '../../../src/util/installation.ts';
 
 /** Contents by path; `null` omits a file. */
@@ -102,11 +103,12 @@ test('a refused mount names the security options', () => {
   assert.match(stderr, /apparmor=unconfined/);
 });
 
-test("the image has the launcher's Debian packages, and the files of an npm installation", () => {
+test("the image has a local cluster's Debian packages, and the files of an npm installation", () => {
   const arrayOf = (name: string): readonly string[] =>
     new RegExp(`^${name}=\\(([^)]+)\\)`, 'm').exec(read('regent'))?.[1]?.match(/\S+/g) ?? assert.fail(`the launcher has no ${name}`);
   const installed = /apt-get install([^&]+)/.exec(read('Dockerfile'))?.[1]?.split(/\s+/) ?? [];
-  for (const pair of arrayOf('rig_commands')) assert.ok(installed.includes(pair.replace(/.*:/, '')), `the Dockerfile lacks ${pair}`);
+  for (const name of [...Object.values(clusterPrograms), 'docker-cli', 'mmdebstrap'])
+    assert.ok(installed.includes(name), `the Dockerfile lacks ${name}`);
   for (const entry of arrayOf('package_entries'))
     assert.ok(read('.dockerignore').includes(`\n!${entry}\n`), `.dockerignore omits ${entry}`);
 });

@@ -3,11 +3,14 @@
  * PATH contains only the stubs and basic utilities, so tests need no network and do not modify the host.
  */
 import { spawn } from 'node:child_process';
-import { chmodSync, copyFileSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { chmodSync, cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { delimiter, dirname, join } from 'node:path';
+import { missingPrivilege } from '../../../src/provision/needs/privileges.ts';
+import { installationRoot } from '../../../src/util/installation.ts';
 
-const launcher = join(import.meta.dirname, '../../../regent');
+/** Options for a test that must get past the check of privileges. */
+export const needsPrivileges = { skip: missingPrivilege() !== null && 'needs the privileges of a local cluster' };
 
 /** Utilities that the launcher can assume on any Debian system. */
 const basics = [
@@ -33,13 +36,27 @@ const basics = [
   'sha256sum',
   'sort',
   'tail',
+  'tar',
+  'gzip',
   'tr',
+  'true',
 ];
 
 export interface Ended {
   readonly code: number | null;
   readonly stdout: string;
   readonly stderr: string;
+}
+
+export interface RunOptions {
+  readonly environment?: Readonly<Record<string, string>>;
+  readonly via?: string;
+  readonly as?: number;
+  readonly from?: string;
+  /** Capabilities to drop, such as `-sys_admin`. */
+  readonly without?: string;
+  /** Folders of the test by the path that they replace, in a mount namespace. */
+  readonly mounts?: Readonly<Record<string, string>>;
 }
 
 export class FakeCheckout implements Disposable {
@@ -55,9 +72,6 @@ export class FakeCheckout implements Disposable {
       join(this.root, 'src/cli'),
       join(this.root, 'tools/node'),
       join(this.root, 'image'),
-      join(this.root, 'src/provision/image'),
-      join(this.root, 'src/inspector'),
-      join(this.root, 'src/domain'),
       join(this.root, 'packages/inspector/src'),
       join(this.root, 'test'),
     ]) {
@@ -70,7 +84,7 @@ export class FakeCheckout implements Disposable {
     this.program('python3', `mkdir -p "$4/bin"; cp ${this.folder}/python "$4/bin/python3"`);
     writeFileSync(join(this.folder, 'python'), '#!/bin/bash\n[[ $2 != */install.py ]] || exec conda "$3/node/bin"\n', { mode: 0o755 });
     for (const file of ['install.py', 'linux-64.txt']) writeFileSync(join(this.root, 'tools/node', file), file);
-    copyFileSync(launcher, join(this.root, 'regent'));
+    this.copy('regent', 'src/provision/needs');
     writeFileSync(join(this.root, 'package-lock.json'), '{"lockfileVersion":3}');
     writeFileSync(join(this.root, 'src/cli/main.ts'), '');
     this.program('npm', 'true');
@@ -91,13 +105,9 @@ export class FakeCheckout implements Disposable {
     chmodSync(path, 0o755);
   }
 
-  /** Stubs the programs that a local cluster needs, and the cache files that an image build produces. */
-  provideClusterTools(): void {
-    const programs =
-      'containerd conntrack docker dockerd glusterd gluster glusterfs ip ipset iptables mmdebstrap modprobe mount nft nsenter ps runc runsvdir ssh';
-    for (const program of programs.split(' ')) this.program(program, '');
-    for (const folder of ['image', 'bin']) mkdirSync(join(this.cache, folder), { recursive: true });
-    writeFileSync(join(this.cache, 'bin/etcdctl'), '', { mode: 0o755 });
+  /** Copies files and folders from the real checkout. */
+  copy(...paths: readonly string[]): void {
+    for (const path of paths) cpSync(join(installationRoot, path), join(this.root, path), { recursive: true, verbatimSymlinks: true });
   }
 
   remove(program: string): void {
@@ -114,9 +124,17 @@ export class FakeCheckout implements Disposable {
       .filter((line) => !/^npm config|^sleep|^uname/.test(line));
   }
 
-  run(args: string[], options: { environment?: Record<string, string>; via?: string; as?: number; from?: string } = {}): Promise<Ended> {
+  run(args: string[], options: RunOptions = {}): Promise<Ended> {
+    const { via = join(this.root, 'regent'), without, mounts } = options;
+    const binds = Object.entries(mounts ?? {}).map(([target, source]) => `${found('mount')} --bind '${source}' ${target};`);
+    const [program = via, ...rest] = [
+      ...(mounts === undefined ? [] : [found('unshare'), '--mount', 'sh', '-ec', `${binds.join(' ')} exec "$@"`, 'sh']),
+      ...(without === undefined ? [] : [found('setpriv'), `--bounding-set=${without}`, `--inh-caps=${without}`]),
+      via,
+      ...args,
+    ];
     return new Promise((resolve, reject) => {
-      const child = spawn(options.via ?? join(this.root, 'regent'), args, {
+      const child = spawn(program, rest, {
         cwd: options.from ?? '/',
         env: { PATH: this.bin, REGENT_CACHE: this.cache, CI: 'true', ...options.environment },
         // Its own process group, which a stub can signal as Ctrl-C does.

@@ -3,7 +3,7 @@ import { chmodSync, chownSync, existsSync, mkdirSync, readFileSync, statSync, sy
 import { join } from 'node:path';
 import { test } from 'node:test';
 
-import { FakeCheckout } from './fake-checkout.ts';
+import { FakeCheckout, needsPrivileges } from './fake-checkout.ts';
 
 const nobody = 65534;
 const isRoot = process.getuid?.() === 0;
@@ -66,7 +66,7 @@ test('an unreachable registry is reported after three attempts, and the next run
 
 test('an interrupted installation is repeated on the next run', async () => {
   using checkout = new FakeCheckout();
-  checkout.program('npm', `[ "$1" = config ] || [ -e ${checkout.folder}/once ] || { : > ${checkout.folder}/once; kill -KILL $PPID; }`);
+  checkout.program('npm', `[ "$1" = config ] || [ -e ${checkout.folder}/once ] || { : > ${checkout.folder}/once; kill -KILL 0; }`);
   assert.equal((await checkout.run(['status'])).code, null);
   const ended = await checkout.run(['status']);
   assert.equal(ended.code, 0);
@@ -141,18 +141,36 @@ test('a non-root user gets a clear error if the checkout is not writable', { ski
   assert.doesNotMatch(ended.stderr, /mkdir|Permission denied/);
 });
 
-test('up rejects Podman and non-x86-64 hosts before it installs anything', { skip: !isRoot }, async () => {
+test('root without capabilities is told which are missing before anything is installed', needsPrivileges, async () => {
   using checkout = new FakeCheckout();
-  checkout.program('docker', 'exec podman "$@"');
-  const podman = await checkout.run(['up']);
-  assert.equal(podman.code, 3);
-  assert.match(podman.stderr, /docker is Podman; Regent needs Docker\n.*podman-docker/);
+  for (const [without, missing] of [
+    ['-sys_admin,-net_admin', 'the capabilities CAP_SYS_ADMIN and CAP_NET_ADMIN'],
+    ['-net_admin', 'the capability CAP_NET_ADMIN'],
+  ] as const) {
+    const { code, stderr } = await checkout.run(['up'], { without });
+    assert.equal(code, 3);
+    assert.match(stderr, new RegExp(`"regent up" needs ${missing}\\n[^]*demo.*test`));
+  }
+  assert.ok(!existsSync(checkout.cache));
+  for (const command of ['demo', 'test']) assert.equal((await checkout.run([command], { without: '-sys_admin,-net_admin' })).code, 0);
+});
+
+test('up rejects a host that is not x86-64 before it installs anything', { skip: !isRoot }, async () => {
+  using checkout = new FakeCheckout();
   checkout.program('uname', 'echo aarch64');
-  const arm = await checkout.run(['up']);
-  assert.equal(arm.code, 3);
-  assert.match(arm.stderr, /"regent up" needs x86-64, but this machine is aarch64/);
+  const { code, stderr } = await checkout.run(['up']);
+  assert.equal(code, 3);
+  assert.match(stderr, /"regent up" needs an x86-64 CPU/);
   assert.deepEqual(checkout.calls(), []);
-  assert.equal((await checkout.run(['demo'])).code === 3, false);
+  assert.equal((await checkout.run(['demo'])).code, 0);
+});
+
+test('a missing Python is not blamed on the network', async () => {
+  using checkout = new FakeCheckout();
+  checkout.remove('python3');
+  const { code, stderr } = await checkout.run(['demo']);
+  assert.equal(code, 3);
+  assert.match(stderr, /python3 or its module venv is missing\n.*apt-get install python3-venv\n$/);
 });
 
 test('help for up needs neither root nor packages', async () => {
@@ -169,119 +187,14 @@ test('--help after -- belongs to another program', async () => {
   assert.equal(ended.code, 3);
 });
 
-test('an unreachable Debian mirror is reported after three attempts, with the missing packages', async () => {
-  using checkout = new FakeCheckout();
-  for (const tool of ['dpkg', 'mount', 'systemctl']) checkout.program(tool, '');
-  checkout.program('unshare', 'exec "${@:3}"');
-  checkout.program('apt-get', 'case " $* " in *" install "*) echo "Failed to fetch: Connection refused"; exit 100 ;; esac');
-  const ended = await checkout.run(['up']);
-  assert.equal(ended.code, 3);
-  // Without root the launcher stops before it installs anything.
-  if (!isRoot) return;
-  assert.equal(checkout.calls().filter((call) => /^apt-get .* install /.test(call)).length, 3);
-  assert.match(ended.stderr, /Connection refused\nregent: Debian's package source \(apt-get\) failed 3 times; missing: .*mmdebstrap/);
-});
-
-test(
-  'Java is installed only for multiple masters, whether set by flag, config file or environment',
-  { skip: !isRoot && 'nobody but root gets that far' },
-  async () => {
-    using checkout = new FakeCheckout();
-    for (const tool of ['dpkg', 'mmdebstrap', 'mount', 'nsenter', 'systemctl']) checkout.program(tool, '');
-    checkout.program('unshare', 'exec "${@:3}"');
-    checkout.program('apt-get', 'case " $* " in *" install "*) exit 100 ;; esac');
-    const file = join(checkout.folder, 'regent.yaml');
-    writeFileSync(file, 'nodes: 3\nmasters: 3\n');
-    const asks = async (args: readonly string[], environment: Readonly<Record<string, string>> = {}): Promise<boolean> =>
-      /missing: .*default-jre-headless/.test((await checkout.run([...args], { environment })).stderr);
-    for (const args of [['up'], ['up', '--masters', '1'], ['up', '--name', '3'], ['chaos', 'kill-leader']])
-      assert.ok(!(await asks(args)), args.join(' '));
-    for (const args of [
-      ['up', '--masters', '3'],
-      ['up', '--masters=3'],
-      ['up', '--config', file],
-    ])
-      assert.ok(await asks(args), args.join(' '));
-    assert.ok(await asks(['up'], { REGENT_MASTERS: '3' }));
-  },
-);
-
-for (const [release, aptCache, expected] of [
-  ['Debian 12', 'exit 100', 'docker.io'],
-  ['Debian 13', 'echo "Package: $2"', 'docker-cli'],
-] as const)
-  test(`on ${release} the docker command is installed from ${expected}`, async () => {
-    using checkout = new FakeCheckout();
-    for (const tool of ['dockerd', 'dpkg', 'mmdebstrap', 'mount', 'nsenter', 'systemctl']) checkout.program(tool, '');
-    checkout.program('unshare', 'exec "${@:3}"');
-    checkout.program('apt-cache', aptCache);
-    checkout.program('apt-get', 'exit 100');
-    await checkout.run(['up']);
-    const install = checkout.calls().find((call) => /^apt-get .* install /.test(call));
-    // Without root the launcher stops before it installs anything.
-    assert.deepEqual(install?.match(/docker\S+/g) ?? [], isRoot ? [expected] : []);
-  });
-
-test(
-  "beside Docker's own packages the rest comes from their source, and without that the conflict is named",
-  { skip: !isRoot },
-  async () => {
-    for (const [aptCache, expected] of [
-      ['echo "Package: $2"', / -- containerd\.io docker-ce$/],
-      ['exit 100', / -- containerd docker\.io$/],
-    ] as const) {
-      using checkout = new FakeCheckout();
-      checkout.provideClusterTools();
-      for (const program of ['docker', 'containerd']) checkout.remove(program);
-      checkout.program('unshare', 'exec "${@:3}"');
-      checkout.program('dpkg-query', 'echo install ok installed; exit 1');
-      checkout.program('apt-cache', aptCache);
-      checkout.program(
-        'apt-get',
-        '[[ $* != *docker.io* ]] || { echo "E: Packages need to be removed but remove is disabled."; exit 100; }',
-      );
-      const { stderr } = await checkout.run(['up']);
-      assert.match(checkout.calls().find((call) => /^apt-get .* install /.test(call)) ?? '', expected);
-      assert.equal(/an installed package conflicts/.test(stderr), aptCache === 'exit 100', stderr);
-      assert.doesNotMatch(stderr, /network/);
-    }
-  },
-);
-
-test('the contract test tools are installed for root unless REGENT_TEST_SKIP_MISSING=1', { skip: !isRoot }, async () => {
-  for (const skips of ['', '1']) {
-    using checkout = new FakeCheckout();
-    const { stderr } = await checkout.run(['test', 'contract'], { environment: { REGENT_TEST_SKIP_MISSING: skips } });
-    for (const name of [/ mmdebstrap/, / default-jre-headless/, / openssl/]) assert.equal(name.test(stderr), skips === '', stderr);
-  }
-});
-
 test('the test command forwards its arguments to the test runner', async () => {
   using checkout = new FakeCheckout();
-  assert.match((await checkout.run(['test', 'unit'])).stdout, /^node: unit$/m);
+  assert.match((await checkout.run(['test', '--all', '--seeds', '200'])).stdout, /^node: --all --seeds 200$/m);
 });
 
 test('the lock file contains no registry URLs', () => {
   const lock = readFileSync(join(import.meta.dirname, '../../../package-lock.json'), 'utf8');
   assert.doesNotMatch(lock, /"resolved": "(?!packages\/)/);
-});
-
-test("the inspector's page is built on demand, cached, and rebuilt when its source changes", async () => {
-  using checkout = new FakeCheckout();
-  assert.doesNotMatch((await checkout.run(['status'])).stderr, /page/);
-  assert.match((await checkout.run(['inspect', 'recording.json'])).stderr, /installed the inspector's page in/);
-  assert.equal((await checkout.run(['inspect', 'recording.json'])).stderr, '');
-  writeFileSync(join(checkout.root, 'packages/inspector/src/main.tsx'), 'changed');
-  assert.match((await checkout.run(['inspect'])).stderr, /installed the inspector's page in/);
-});
-
-test('a failed page build reports the error and the log path', async () => {
-  using checkout = new FakeCheckout();
-  await checkout.run(['status']);
-  writeFileSync(join(checkout.root, 'node_modules/.bin/node'), '#!/bin/sh\necho "main.tsx: no such import"; exit 1\n');
-  const ended = await checkout.run(['inspect']);
-  assert.equal(ended.code, 3);
-  assert.match(ended.stderr, /main\.tsx: no such import[^]*page could not be built[^]*page\.log/);
 });
 
 test('installers run from / instead of the working directory, and Python runs in isolated mode', async () => {
@@ -325,28 +238,6 @@ test(
   },
 );
 
-test('the launcher builds the default node image and leaves custom images to up', { skip: !isRoot }, async () => {
-  for (const [args, environment, isBuilt] of [
-    [['up'], {}, true],
-    [['up', '--notebook', 'minimal'], {}, false],
-    [['rig', 'up', '--requirements=mine.txt'], {}, false],
-    [['up', '--config', 'regent.yaml'], {}, false],
-    [['up'], { REGENT_NOTEBOOK: 'minimal' }, false],
-    [['test', 'attacks'], { REGENT_NOTEBOOK: 'minimal' }, true],
-    [['test', 'hosts'], {}, false],
-    [['chaos', 'kill-leader'], {}, false],
-  ] as const) {
-    using checkout = new FakeCheckout();
-    checkout.provideClusterTools();
-    for (const program of ['systemd-nspawn', 'mkfs.ext4', 'bindfs', 'dnsmasq', 'slirp4netns']) checkout.program(program, '');
-    const { code, stdout, stderr } = await checkout.run([...args], { environment });
-    assert.equal(code, 0, stderr);
-    assert.match(stdout, /^node: /m);
-    assert.equal(/installed the node image/.test(stderr), isBuilt, `${args.join(' ')}: ${stderr}`);
-    assert.ok(existsSync(join(checkout.cache, 'python/bin/python3')), 'a Python with pip is there in either case');
-  }
-});
-
 for (const [code, cause] of [
   ['EUSAGE', 'package-lock.json does not match package.json'],
   ['ENOSPC', 'the disk is full'],
@@ -362,35 +253,6 @@ for (const [code, cause] of [
     assert.equal(checkout.calls().filter((call) => call.startsWith('npm ci')).length, 1);
   });
 
-test('root installs restic only when backups are used', async () => {
-  using checkout = new FakeCheckout();
-  const file = join(checkout.folder, 'a=b.yaml');
-  writeFileSync(file, '\uFEFF{ "nodes": 3, "backup-repository": "/backup" }', 'utf16le');
-  for (const [args, environment, isUsed] of [
-    [['backup'], {}, true],
-    [['restore'], {}, true],
-    [['up', '--backup-repository=/backup'], {}, true],
-    [['run', '--config', file], {}, true],
-    [['apply'], { REGENT_BACKUP_REPOSITORY: '/backup' }, true],
-    [['up'], {}, false],
-    [['backup', '--help'], {}, false],
-    [['doctor', '--config', file], {}, false],
-    [['ssh', 'regent-0', 'cp', '--backup'], {}, false],
-  ] as const) {
-    const { stderr } = await checkout.run([...args], { environment });
-    assert.equal(/missing: .*restic/.test(stderr), isUsed && isRoot, args.join(' '));
-  }
-});
-
-test('engines gets the programs of the tests that it shares with rig', { skip: !isRoot }, async () => {
-  using checkout = new FakeCheckout();
-  for (const suite of ['rig', 'engines']) {
-    const { stderr } = await checkout.run(['test', suite]);
-    // The launcher adds /usr/sbin to its PATH, so it may find this machine's nginx.
-    assert.match(stderr, /missing: .*postgresql .*rsync/, suite);
-  }
-});
-
 test('a failed installation keeps the previous modules', async () => {
   using checkout = new FakeCheckout();
   await checkout.run(['status']);
@@ -398,40 +260,6 @@ test('a failed installation keeps the previous modules', async () => {
   checkout.program('npm', '[ "$1" = config ] || { rm -rf node_modules; exit 1; }');
   assert.equal((await checkout.run(['status'])).code, 3);
   assert.ok(existsSync(join(checkout.root, 'node_modules/.bin/node')));
-});
-
-test('restore and upgrade install Docker only for a local cluster', async () => {
-  using checkout = new FakeCheckout();
-  writeFileSync(join(checkout.folder, 'up.yaml'), 'nodes: 3\n');
-  writeFileSync(join(checkout.folder, 'run.yaml'), 'infra-etcd: http://127.0.0.1:1\n');
-  const cases = { restore: true, 'restore --share /mnt': false, 'upgrade --config up.yaml': true, 'upgrade --config run.yaml': false };
-  for (const [line, isLocal] of Object.entries(cases)) {
-    const { stderr } = await checkout.run(line.split(' '), { from: checkout.folder });
-    assert.equal(/mmdebstrap|needs root/.test(stderr), isLocal, line);
-  }
-});
-
-test("Debian's archive keys are installed on a host that lacks them, such as Ubuntu", { skip: !isRoot }, async () => {
-  for (const keyring of ['ubuntu', 'debian']) {
-    using checkout = new FakeCheckout();
-    for (const tool of ['dpkg', 'mount', 'systemctl']) checkout.program(tool, '');
-    checkout.program('unshare', 'exec "${@:3}"');
-    checkout.program('apt-get', 'case " $* " in *" install "*) exit 100 ;; esac');
-    const script = `/bin/mount -t tmpfs none /usr/share/keyrings && : >/usr/share/keyrings/${keyring}-archive-keyring.gpg && exec "$0" up`;
-    await checkout.run(['--mount', 'sh', '-c', script, join(checkout.root, 'regent')], { via: '/usr/bin/unshare' });
-    const install = checkout.calls().find((call) => /^apt-get .* install /.test(call)) ?? assert.fail('nothing was installed');
-    assert.equal(/ debian-archive-keyring gpg /.test(install), keyring === 'ubuntu', install);
-  }
-});
-
-test('the vm suite installs QEMU, the node image and the page; the default run does not install QEMU', { skip: !isRoot }, async () => {
-  using checkout = new FakeCheckout();
-  const { stderr } = await checkout.run(['test', 'vm']);
-  for (const name of [/missing: .*mmdebstrap/, /missing: .*qemu-system-x86 qemu-utils/]) assert.match(stderr, name);
-  assert.doesNotMatch((await checkout.run(['test'])).stderr, /qemu/);
-  checkout.provideClusterTools();
-  for (const program of ['qemu-system-x86_64', 'qemu-img', 'mkfs.ext4', 'systemd-nspawn', 'slirp4netns']) checkout.program(program, '');
-  assert.match((await checkout.run(['test', 'vm'])).stderr, /installed the inspector's page[^]*installed the node image/);
 });
 
 for (const system of ['darwin24', 'msys', 'freebsd14.0'])

@@ -1,58 +1,48 @@
-/** The steps of a first start run side by side. */
+/** The steps of a first start run side by side, and survive an interruption. */
 import assert from 'node:assert/strict';
-import { execFileSync } from 'node:child_process';
-import { cpSync, existsSync, mkdtempDisposableSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { test } from 'node:test';
-import { installationRoot } from '../../../src/util/installation.ts';
-import { FakeCheckout } from './fake-checkout.ts';
+import { after, test } from 'node:test';
+import { CommandCheckout } from './command-checkout.ts';
+import { needsPrivileges } from './fake-checkout.ts';
 
-const skip = process.getuid?.() !== 0 && 'only root installs packages';
+const checkout = await CommandCheckout.create();
+after(() => checkout[Symbol.dispose]());
 
-/** A checkout whose `up` has three steps left, which run the given scripts. `mark NAME` and `await NAME` synchronize them. */
-async function withSteps({ apt, layers, page }: Record<'apt' | 'layers' | 'page', string>): Promise<FakeCheckout> {
-  const checkout = new FakeCheckout();
-  checkout.provideClusterTools();
-  await checkout.run(['status']);
-  checkout.remove('containerd');
+/** Leaves `up` three steps, which run the given scripts. `mark NAME` and `await NAME` synchronize them. */
+function setSteps({ apt = ':', layers = ':', page = ':' }): void {
+  checkout.provideClusterTools('containerd');
   checkout.program('mark', `: >${checkout.folder}/$1`);
-  checkout.program('await', `for _ in {1..1200}; do [ ! -e ${checkout.folder}/$1 ] || exit 0; /bin/sleep 0.05; done; mark timeout`);
-  checkout.program('apt-get', '');
-  checkout.program('unshare', apt);
-  const node = `case $* in *--lower-layers) ${layers} ;; *vite*) ${page} ;; *main.ts*) echo started ;; esac`;
-  writeFileSync(join(checkout.root, 'node_modules/.bin/node'), `#!/bin/bash\n${node}\n`);
-  return checkout;
+  checkout.program('await', `for _ in {1..1000}; do [ ! -e ${checkout.folder}/$1 ] || exit 0; /bin/sleep 0.05; done; mark timeout`);
+  checkout.program('apt-get', `[[ $* == *install* ]] || exit 0; ${apt}`);
+  checkout.program('build-layers', layers);
+  checkout.program('build-page', page);
 }
 
-const isMarked = ({ folder }: FakeCheckout, name: string): boolean => existsSync(join(folder, name));
-
-test("Debian's packages, the image's layers and the page are installed at the same time", { skip }, async () => {
-  using checkout = await withSteps({ apt: 'mark a; await c', layers: 'mark b; await c', page: 'await a; await b; mark c' });
-  const { stdout, stderr } = await checkout.run(['up']);
-  assert.equal(stdout, 'started\n', stderr);
-  assert.deepEqual([isMarked(checkout, 'c'), isMarked(checkout, 'timeout')], [true, false]);
+test("Debian's packages, the image's layers and the page are installed at the same time", needsPrivileges, async () => {
+  checkout.reset();
+  setSteps({ apt: 'mark a; await c', layers: 'mark b; await c', page: 'await a; await b; mark c' });
+  assert.match((await checkout.runIsolated(['up'])).stderr, /reached the last step/);
+  assert.deepEqual(checkout.callsOf(/^mark/).toSorted(), ['mark a', 'mark b', 'mark c']);
 });
 
-for (const step of ['apt', 'layers', 'page'])
-  test(`the command does not start if the step "${step}" fails`, { skip }, async () => {
-    using checkout = await withSteps({ apt: ':', layers: ':', page: ':', [step]: 'mark failed; exit 3' });
-    assert.partialDeepStrictEqual(await checkout.run(['up']), { code: 3, stdout: '' });
-    assert.ok(isMarked(checkout, 'failed'));
-    assert.equal(existsSync(join(checkout.cache, 'image/stamp')), false);
-  });
-
-test('Ctrl-C stops the steps in the background', { skip }, async () => {
-  using checkout = await withSteps({ apt: 'exec hang a', layers: 'exec hang b', page: 'await a; await b; kill -INT 0' });
-  // Bash cannot trap a signal that was ignored when it started.
-  checkout.program('hang', 'trap "exit 130" INT; mark $1; for _ in {1..300}; do /bin/sleep 0.2; done; mark timeout');
-  assert.equal((await checkout.run(['up'])).code, 130);
-  assert.equal(isMarked(checkout, 'timeout'), false);
+test('if one step fails, the others finish, and the command does not start', needsPrivileges, async () => {
+  checkout.reset();
+  for (const step of ['page', 'apt', 'layers']) {
+    const other = `await ${step}`;
+    setSteps({ apt: other, layers: other, page: other, [step]: `mark ${step}; exit 1` });
+    const { code, stderr } = await checkout.runIsolated(['up']);
+    assert.equal(code, 3);
+    assert.match(stderr, step === 'apt' ? /installed the inspector's page/ : /installed Debian packages/);
+  }
+  assert.deepEqual(checkout.callsOf(/^build-image|^mark timeout/), []);
 });
 
-test('the builder of the lower layers loads without npm modules', () => {
-  using folder = mkdtempDisposableSync(join(tmpdir(), 'regent-no-modules-'));
-  for (const entry of ['package.json', 'src']) cpSync(join(installationRoot, entry), join(folder.path, entry), { recursive: true });
-  const args = ['--eval', "console.log(typeof (await import('./src/provision/image/build.ts')).main)"];
-  assert.equal(execFileSync(process.execPath, args, { cwd: folder.path, encoding: 'utf8' }), 'function\n');
+test('Ctrl-C stops all steps, and the next run repeats only those', needsPrivileges, async () => {
+  checkout.reset();
+  setSteps({ apt: 'mark a; await never', layers: 'mark b; await never', page: 'await a; await b; kill -INT 0' });
+  assert.equal((await checkout.runIsolated(['up'])).code, 130);
+  setSteps({});
+  const { stderr } = await checkout.runIsolated(['up']);
+  assert.match(stderr, /installed the inspector's page[^]*reached the last step/);
+  assert.doesNotMatch(stderr, /scripts for reports/);
+  assert.deepEqual(checkout.callsOf(/^mark timeout/), []);
 });
