@@ -6,8 +6,6 @@ import { findProgram } from '../checks/host.ts';
 import type { Installer } from './installer.ts';
 import type { Programs } from './needs.ts';
 
-const apt = { source: "Debian's package source (apt-get)", logName: 'apt' };
-
 export function missingPackages(programs: Programs): readonly string[] {
   const missing = Object.entries(programs).filter(([name]) => (isAbsolute(name) ? !existsSync(name) : findProgram(name) === undefined));
   // Since Debian 13, Docker's client has its own package. install-packages.sh falls back to the engine's.
@@ -40,9 +38,16 @@ export async function installPackages(installer: Installer, packages: readonly s
   if (packages.length === 0) return;
   const what = packages.join(' ');
   const command = [join(import.meta.dirname, 'install-packages.sh'), ...packages];
-  await installer.step(`Debian packages ${what}`, () => installer.download({ ...apt, what, command }));
+  await installer.step(`Debian packages ${what}`, () =>
+    installer.download({ source: "Debian's package source (apt-get)", logName: 'apt', what, command }),
+  );
 }
 
 export function createPython(installer: Installer): Promise<void> {
-  return installer.download({ ...apt, what: 'Python with pip', command: [join(import.meta.dirname, 'create-python.sh')] });
+  return installer.download({
+    source: 'python3-venv',
+    logName: 'python',
+    what: 'Python with pip',
+    command: [join(import.meta.dirname, 'create-python.sh')],
+  });
 }

@@ -43,6 +43,8 @@ export async function prepareRelease(commit: ReleaseCommit): Promise<string> {
   const options = { timeoutMs: 900_000, env: { ...programEnvironment(), REGENT_CACHE: cache } };
   if (!isBefore030) {
     await command(join(checkout, 'regent'), ['image'], options);
+    // Releases after 0.6.0 write no stamp.
+    writeFileSync(stamp, '', { flag: 'a' });
     return checkout;
   }
   // These launchers have no `image` command. For `--version` they install only the modules.
