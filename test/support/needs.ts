@@ -4,7 +4,7 @@ import { logToStderr } from '../../src/provision/image/steps.ts';
 import { installNeeds } from '../../src/provision/needs/install.ts';
 import { backupPrograms, type Needs, type Programs } from '../../src/provision/needs/needs.ts';
 import { missingPrivilege, requirePrivileges } from '../../src/provision/needs/privileges.ts';
-import { clusterPrograms } from '../../src/targets/local/host-checks.ts';
+import { clusterPrograms } from '../../src/provision/needs/cluster-host.ts';
 import { dataPrograms, zooKeeperPrograms } from '../../src/targets/local/needs.ts';
 
 interface SuiteNeeds extends Pick<Needs, 'programs' | 'page' | 'python'> {

@@ -8,8 +8,7 @@ import type { Options } from '../../config/options.ts';
 import { printResult, type Output } from '../../util/output.ts';
 import { daysSince } from '../../provision/image/age.ts';
 import { provideNeeds } from '../../provision/needs/needs.ts';
-import { checkHostFor } from '../../targets/local/needs.ts';
-import { clusterPrograms } from '../../targets/local/host-checks.ts';
+import { checkHostFor, clusterPrograms } from '../../provision/needs/cluster-host.ts';
 
 type ImageOptions = Options & { readonly config?: string; readonly renew?: boolean };
 

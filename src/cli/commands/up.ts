@@ -15,7 +15,7 @@ import { isListed } from '../../domain/egress/rules.ts';
 import { shellQuote } from '../../util/shell.ts';
 import { describeFolder, recordedFolders } from '../../provision/data-folders/folder.ts';
 import { clusterPaths } from '../../targets/local/description.ts';
-import { checkHostFor } from '../../targets/local/needs.ts';
+import { checkHostFor } from '../../provision/needs/cluster-host.ts';
 
 export async function up(options: Options, output: Output): Promise<number> {
   const startedMs = performance.now();

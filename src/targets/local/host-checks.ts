@@ -1,12 +1,13 @@
 /** What a local cluster needs from its host. A failed check that `up` also runs throws a `MachineError` that names the fix. */
-import { accessSync, constants, existsSync, readFileSync, realpathSync, statfsSync, statSync } from 'node:fs';
+import { accessSync, constants, existsSync, readFileSync, statfsSync } from 'node:fs';
 import { availableParallelism, machine, totalmem } from 'node:os';
-import { basename, join } from 'node:path';
+import { join } from 'node:path';
 import { MachineError } from '../../domain/errors.ts';
 import { defaultMemoryMib, type Settings } from '../../domain/settings.ts';
-import { checkDisk, checkPrograms, findProgram, missingPrograms } from '../../provision/checks/host.ts';
+import { checkDisk, checkPrograms, missingPrograms } from '../../provision/checks/host.ts';
 import { error, ok, skipped, warning, type Checks, type Result } from '../../provision/checks/result.ts';
 import { cacheDirectory, nodeImage } from '../../provision/image/image.ts';
+import { clusterPrograms, diskMib, isPodman, programPackages } from '../../provision/needs/cluster-host.ts';
 import { existingParent } from '../../util/files.ts';
 import { listenError } from '../../util/ports.ts';
 import { tryCommand } from '../../util/process.ts';
@@ -18,40 +19,10 @@ import { zooKeeperPorts } from './zookeeper.ts';
 export const isRoot = process.getuid?.() === 0;
 export const needsRoot = skipped('not checked without root', 'Run this command with sudo.');
 
-/** The free space that `up` requires, for the state and for the cache. */
-export const diskMib = 3072;
 const controlPlaneMib = 1024;
 /** File systems that cannot hold a cluster's state, by their magic number in statfs(2). */
 const unsuitable: Readonly<Record<number, string>> = { 0x794c7630: 'overlayfs', 0x6969: 'NFS', 0x01021994: 'tmpfs' };
 const forwardSwitch = '/proc/sys/net/ipv4/ip_forward';
-/** The programs that a local cluster runs, and their Debian packages. */
-export const programPackages: Readonly<Record<string, string>> = {
-  ip: 'iproute2',
-  iptables: 'iptables',
-  nft: 'nftables',
-  conntrack: 'conntrack',
-  docker: 'docker.io',
-  dockerd: 'docker.io',
-  containerd: 'containerd',
-  glusterd: 'glusterfs-server',
-  gluster: 'glusterfs-cli',
-  glusterfs: 'glusterfs-client',
-  runc: 'runc',
-  runsvdir: 'runit',
-  svlogd: 'runit',
-  nsenter: 'util-linux',
-  unshare: 'util-linux',
-  mount: 'mount',
-};
-/** What `up` installs: those programs, and the ones that only some operations run. */
-export const clusterPrograms: Readonly<Record<string, string>> = {
-  ...programPackages,
-  python3: 'python3',
-  ssh: 'openssh-client',
-  ipset: 'ipset',
-  modprobe: 'kmod',
-  ps: 'procps',
-};
 const containerAdvice = "A container needs the options in Regent's compose.yaml. See docs/docker-compose.md.";
 const kernelAdvice = (modules: string): string =>
   `Run "modprobe -a ${modules}" as root, outside any container. If that fails, boot your distribution's standard kernel.`;
@@ -211,11 +182,4 @@ function hasFileSystem(type: string): boolean {
   return readFileSync('/proc/filesystems', 'utf8')
     .split('\n')
     .some((line) => line.trim().split(/\s+/).at(-1) === type);
-}
-
-/** Whether `docker` is Podman, which provides it as a link or as a short script. */
-export function isPodman(): boolean {
-  const docker = findProgram('docker');
-  if (docker === undefined) return false;
-  return basename(realpathSync(docker)).startsWith('podman') || (statSync(docker).size < 65_536 && readFileSync(docker).includes('podman'));
 }

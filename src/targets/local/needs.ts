@@ -1,29 +1,14 @@
 /** What must be installed for a local cluster, according to its resolved settings. */
-import { MachineError } from '../../domain/errors.ts';
-import { checkDisk, findProgram } from '../../provision/checks/host.ts';
 import { isEtcdInstalled } from '../../provision/image/etcd-layer.ts';
 import { cacheDirectory, nodeImage, packagesOf, type NotebookPackages } from '../../provision/image/image.ts';
-import { backupPrograms, mayInstall, type Needs, type Programs } from '../../provision/needs/needs.ts';
-import { requirePrivileges, type Purpose } from '../../provision/needs/privileges.ts';
+import { backupPrograms, type Needs, type Programs } from '../../provision/needs/needs.ts';
 import { zooKeeperJars } from '../../provision/zookeeper.ts';
-import { stateRoot } from './description.ts';
-import { clusterPrograms, diskMib, isPodman } from './host-checks.ts';
+import { clusterPrograms } from '../../provision/needs/cluster-host.ts';
 import type { ImagePlan } from './lifecycle/start-settings.ts';
 
 export const dataPrograms: Programs = { bindfs: 'bindfs' };
 /** Several Mesos masters elect their leader through ZooKeeper. */
 export const zooKeeperPrograms: Programs = { java: 'default-jre-headless', [zooKeeperJars[0]]: 'libzookeeper-java' };
-
-/** Refuses a host on which an installation would be in vain. @throws {MachineError} */
-export function checkHostFor(command: string, purpose: Purpose = 'cluster'): void {
-  if (!mayInstall()) return;
-  requirePrivileges(command, purpose);
-  if (isPodman())
-    throw new MachineError(`${findProgram('docker')} is Podman; Regent needs Docker`, {
-      next: 'Remove that package (Debian: apt-get remove podman-docker), then repeat the command: it installs docker.io.',
-    });
-  for (const folder of [stateRoot, cacheDirectory()]) checkDisk(folder, diskMib);
-}
 
 export function needsToStart(plan: ImagePlan): Needs {
   const { masters, data = [], backupRepository } = plan.settings;

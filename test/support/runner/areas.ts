@@ -42,7 +42,8 @@ export const areas = {
   },
   installation: {
     commands: [],
-    paths: /^(regent|package(-lock)?\.json|npm-lock\.json)$|^tools\/node\/|launcher|test\/package\/[^/]+\.test/,
+    paths:
+      /^(regent|package(-lock)?\.json|npm-lock\.json)$|^tools\/node\/|provision\/needs|\/needs\.ts$|launcher|test\/package\/[^/]+\.test/,
     cases: ['local/upgrade'],
   },
   // CI runs the same `up`, but outside a container.

@@ -5,7 +5,7 @@
 import { hash } from 'node:crypto';
 import { mkdirSync, readdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { clusterPrograms } from '../../../src/targets/local/host-checks.ts';
+import { clusterPrograms } from '../../../src/provision/needs/cluster-host.ts';
 import { installationRoot } from '../../../src/util/installation.ts';
 import { FakeCheckout, type Ended, type RunOptions } from './fake-checkout.ts';
 

@@ -1,7 +1,8 @@
 /** The checks that run a temporary cluster. */
 import { readFileSync } from 'node:fs';
 import { missingPrograms } from '../../../provision/checks/host.ts';
-import { isRoot, needsRoot, programPackages } from '../host-checks.ts';
+import { programPackages } from '../../../provision/needs/cluster-host.ts';
+import { isRoot, needsRoot } from '../host-checks.ts';
 import { TrialCluster, type DockerFeatures } from '../trial-cluster.ts';
 import { error, failure, ok, runChecks, skipped, warning, type Finding, type Result } from '../../../provision/checks/result.ts';
 

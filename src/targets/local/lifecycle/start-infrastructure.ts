@@ -10,7 +10,8 @@ import { localSettings } from './start-settings.ts';
 import { planStart, savePlan } from './start-plan.ts';
 import type { Options } from '../../../config/options.ts';
 import { provideNeeds } from '../../../provision/needs/needs.ts';
-import { checkHostFor, needsToStart } from '../needs.ts';
+import { checkHostFor } from '../../../provision/needs/cluster-host.ts';
+import { needsToStart } from '../needs.ts';
 
 export interface Infrastructure {
   readonly cluster: LocalCluster;

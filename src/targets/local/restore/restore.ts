@@ -38,8 +38,7 @@ import { exitOnInterrupt } from '../../../util/interrupted.ts';
 import type { Options } from '../../../config/options.ts';
 import { labUrl, withToken } from '../../../daemon/lab-url.ts';
 import { backupPrograms, provideNeeds } from '../../../provision/needs/needs.ts';
-import { checkHostFor } from '../needs.ts';
-import { clusterPrograms } from '../host-checks.ts';
+import { checkHostFor, clusterPrograms } from '../../../provision/needs/cluster-host.ts';
 
 /** The settings of `run` that describe the site's own Mesos, network and storage. */
 const siteFlags = /^(mesos.*|containerizer|image|pool|storage.*|stall-ms)$/;

@@ -20,8 +20,7 @@ import { canResumeRestart, planRestart, planResumedRestart } from './by-restart.
 import { planRolling } from './rolling.ts';
 import type { Options } from '../../../config/options.ts';
 import { provideNeeds } from '../../../provision/needs/needs.ts';
-import { checkHostFor } from '../needs.ts';
-import { clusterPrograms } from '../host-checks.ts';
+import { checkHostFor, clusterPrograms } from '../../../provision/needs/cluster-host.ts';
 
 /** Upgrades a local cluster. Holds a lock from planning to the end, so that only one upgrade of the cluster runs. */
 export async function upgradeLocal(name: string, options: Options, output: Output, approve: ApproveUpgrade): Promise<UpgradePlan> {
