@@ -1,4 +1,4 @@
-/** A test whose tool is missing fails. It is skipped only if the launcher could not install the tool, or if the user asks for that. */
+/** A test whose tool is missing fails. It is skipped only if the runner could not install the tool, or if the user asks for that. */
 
 /** The value for a test's `skip` option. If a tool is missing and skipping is not allowed, the test runs and fails. */
 export function skipUnless(isPresent: boolean, reason: string): string | false {

@@ -11,10 +11,12 @@ import { parseArgs } from 'node:util';
 import { cacheDirectory } from '../../src/provision/image/image.ts';
 import { missingPrivilege } from '../../src/provision/needs/privileges.ts';
 import { installationRoot } from '../../src/util/installation.ts';
+import { describeError, exitStatusOf } from '../../src/util/output.ts';
 import { removeLargeFolder } from '../../src/targets/local/mounts.ts';
 import { clusterListVariable } from './cluster-name.ts';
 import { contractTarget, OptionError } from '../contract/options.ts';
 import { selectSteps, stepNames } from './journey-steps.ts';
+import { installTestNeeds } from './needs.ts';
 import { affectedBy } from './runner/changed.ts';
 import { removeClusters } from './runner/clusters.ts';
 import { describeOmissions, planRun, type Selection } from './runner/plan.ts';
@@ -24,7 +26,7 @@ import type { Step } from './runner/steps.ts';
 import { runSteps, type Observer } from './runner/schedule.ts';
 import { filesOf, suites, type Tier } from './runner/suites.ts';
 import { formatFileTimes, formatSummary } from './runner/summary.ts';
-import { findTestFile, suiteOf } from './runner/test-files.ts';
+import { findTestFile, suiteOf, neededSuites } from './runner/test-files.ts';
 import { usage } from './runner/usage.ts';
 import { changedFiles, hashWorkingTree } from './runner/working-tree.ts';
 import { simOptions } from '../model/sim/options.ts';
@@ -177,6 +179,19 @@ for (const file of [totals, clusters]) writeFileSync(file, '');
 process.env[clusterListVariable] = clusters;
 const contract = { files: target.files, env: { ...target.env, REGENT_CONTRACT_TOTALS: totals, REGENT_CONTRACT_SCRATCH: scratch } };
 
+const print = (text: string): void => void process.stdout.write(text);
+// With the options of sim, the simulator's output is what the user asks for.
+const isVerbose = options.verbose === true || (simArguments().length > 0 && involved.length > 0) || seed !== undefined;
+const phases = planRun(selection, { reports, isVerbose, contract, simArguments: simArguments() });
+const steps = phases.flat();
+const installStartedMs = performance.now();
+await installTestNeeds(neededSuites(steps)).catch(async (error: unknown) => {
+  process.stderr.write(describeError(error));
+  await removeLargeFolder(scratch);
+  process.exit(exitStatusOf(error));
+});
+const installMs = performance.now() - installStartedMs;
+
 const log = (line: string): void => void process.stderr.write(`regent test: ${line}\n`);
 const interruption = new AbortController();
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const)
@@ -187,11 +202,6 @@ for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const)
 // The cleanup must finish even if the terminal or the reader of a pipe is gone.
 for (const stream of [process.stdout, process.stderr]) stream.on('error', () => interruption.abort(128 + constants.signals.SIGPIPE));
 
-const print = (text: string): void => void process.stdout.write(text);
-// With the options of sim, the simulator's output is what the user asks for.
-const isVerbose = options.verbose === true || (simArguments().length > 0 && involved.length > 0) || seed !== undefined;
-const phases = planRun(selection, { reports, isVerbose, contract, simArguments: simArguments() });
-const steps = phases.flat();
 if (passed.length > 0) print('Resuming: what passed in earlier attempts is left out.\n');
 if (missing !== null) print(`Skipping the real cluster, because it needs ${missing}.\n`);
 print(`The logs are in ${reports}.\n`);
@@ -219,7 +229,7 @@ print(`${readFileSync(totals, 'utf8')}\nThe time of every file is in ${times}.\n
 const launcherMs = Number(process.env['REGENT_TEST_LAUNCHER_SECONDS'] ?? 0) * 1000;
 print(
   formatSummary(
-    [{ name: 'launcher', result: 'ok', tookMs: launcherMs, records: [] }, ...outcomes],
+    [{ name: 'installation', result: 'ok', tookMs: launcherMs + installMs, records: [] }, ...outcomes],
     { result: isStopped ? 'stopped' : hasPassed ? 'ok' : 'FAILED', tookMs: launcherMs + performance.now() },
     [...(unstarted.size > 0 ? [`Not started: ${[...unstarted].map(({ name }) => name).join(', ')}`] : []), ...describeOmissions(selection)],
   ),

@@ -250,7 +250,7 @@ function environmentOf(
   if (suite === 'engines' || suite === 'compat') return { REGENT_TEST_FULL: '1' };
   // The journeys reuse topics of other suites, which run the slow cases themselves.
   if (suite === 'journeys') return { REGENT_TEST_FULL: '', [stepsVariable]: (tier === 'ci' ? stepsInCi : steps).join() };
-  // For `unit` alone, the launcher installs no tools.
+  // For `unit` alone, the runner installs no tools.
   return suite === 'unit' && tier === undefined ? { REGENT_TEST_SKIP_MISSING: '1' } : {};
 }
 
