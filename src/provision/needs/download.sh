@@ -28,9 +28,15 @@ report_local_failure() {
   case $(<"$log") in
     *ENOSPC* | *'No space left on device'* | *'enough free space'*) cause='the disk is full' fix='Free some space.' ;;
     *'code EROFS'* | *'code EACCES'*' path '*) cause='a folder is not writable' fix='Correct the permissions of the path above.' ;;
-    *'code EUSAGE'*) cause='package-lock.json does not match package.json' fix='Restore both files, or update the lock file with npm install.' ;;
-    *'remove is disabled'*) cause='an installed package conflicts' fix='Remove the package that apt-get names above, if you do not need it.' ;;
-    *'no Python with venv'*) cause='python3 or its module venv is missing' fix='Install them. On Debian, as root: apt-get install python3-venv' ;;
+    *'code EUSAGE'*)
+      cause='package-lock.json does not match package.json' fix='Restore both files, or update the lock file with npm install.'
+      ;;
+    *'remove is disabled'*)
+      cause='an installed package conflicts' fix='Remove the package that apt-get names above, if you do not need it.'
+      ;;
+    *'no Python with venv'*)
+      cause='python3 or its module venv is missing' fix='Install them. On Debian, as root: apt-get install python3-venv'
+      ;;
     *) return 0 ;;
   esac
   fail "cannot install $what: $cause" "$fix"

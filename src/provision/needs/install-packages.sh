@@ -54,7 +54,8 @@ trap clean_up EXIT
 
 # Docker's own packages conflict with the distribution's.
 uses_docker_ce=false
-if [[ $(dpkg-query --show --showformat='${Status}\n' docker-ce-cli containerd.io 2>/dev/null) == *' installed'* ]] && available docker-ce; then
+if [[ $(dpkg-query --show --showformat='${Status}\n' docker-ce-cli containerd.io 2>/dev/null) == *' installed'* ]] &&
+  available docker-ce; then
   uses_docker_ce=true
 fi
 packages=()
