@@ -56,6 +56,8 @@ function suiteNeeds(): Readonly<Record<string, SuiteNeeds>> {
 /** Installs what these suites need. @throws {MachineError} if that fails, or if a suite needs a cluster and a privilege is missing */
 export async function installTestNeeds(suites: Iterable<string>): Promise<void> {
   const names = new Set(suites);
+  // The whole suite includes that cluster's test, and its other tests need the image from the start.
+  if (names.has('rig')) names.delete('cluster');
   const selected = Object.entries(suiteNeeds()).filter(([name]) => names.has(name));
   const [clusterSuite] = selected.find(([, { cluster }]) => cluster) ?? [];
   const hasCluster = clusterSuite !== undefined;

@@ -1,4 +1,5 @@
 /** Runs the steps of an image build: temporary folders, child processes, download retries and progress lines. */
+import { AsyncLocalStorage } from 'node:async_hooks';
 import { spawn, execFile } from 'node:child_process';
 import { chmod, mkdir, mkdtemp } from 'node:fs/promises';
 import { basename, join } from 'node:path';
@@ -12,6 +13,9 @@ import { imageSources } from './image.ts';
 const maxAttempts = 3;
 const progressIntervalMs = 15_000;
 const progressPrefix = 'progress: ';
+
+/** The descriptor of a lock that the caller holds. The steps' programs inherit it, because they may outlive this process. */
+export const heldLock = new AsyncLocalStorage<number>();
 
 export async function inTemporaryFolder(cache: string, work: (folder: string) => Promise<void>): Promise<void> {
   await mkdir(join(cache, 'tmp'), { recursive: true });
@@ -79,10 +83,10 @@ export async function run(program: string, args: string[], { folder, usesApt = f
   const [command = program, ...rest] = [...wrappers.map((script) => join(imageSources, script)), program, ...args];
   return new Promise((resolve, reject) => {
     // In `/`, a program finds none of the caller's settings.
-    const child = spawn(command, rest, { cwd: '/', stdio: ['ignore', 'pipe', 'pipe'], env });
+    const child = spawn(command, rest, { cwd: '/', stdio: ['ignore', 'pipe', 'pipe', heldLock.getStore()], env });
     let output = '';
     // mmdebstrap sends the output of its hooks to standard error.
-    for (const input of [child.stdout, child.stderr])
+    for (const input of [child.stdout, child.stderr].filter((stream) => stream !== null))
       createInterface({ input }).on('line', (line) => {
         if (line.startsWith(progressPrefix)) log?.(line.slice(progressPrefix.length));
         else output = `${output}${line}\n`.slice(-4000);

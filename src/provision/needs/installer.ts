@@ -8,6 +8,7 @@ import { canAccess, existingParent } from '../../util/files.ts';
 import { flock } from '../../util/lock.ts';
 import { command, exitOf } from '../../util/process.ts';
 import { checkDisk } from '../checks/host.ts';
+import { heldLock } from '../image/steps.ts';
 
 export type Log = (line: string) => void;
 
@@ -23,7 +24,6 @@ const lockReminderMs = 60_000;
 export class Installer {
   readonly cache: string;
   readonly log: Log;
-  readonly #lock: number;
 
   /** Waits for the lock, removes what an interrupted run left, and runs `work`. */
   static async run(cache: string, log: Log, work: (installer: Installer) => Promise<void>): Promise<void> {
@@ -37,16 +37,15 @@ export class Installer {
       // An interrupted build may have left a mount.
       await command('rm', ['-rf', '--one-file-system', join(cache, 'tmp')], { timeoutMs: Infinity });
       mkdirSync(join(cache, 'tmp'), { recursive: true });
-      await work(new Installer(cache, log, lock));
+      await heldLock.run(lock, work, new Installer(cache, log));
     } finally {
       closeSync(lock);
     }
   }
 
-  private constructor(cache: string, log: Log, lock: number) {
+  private constructor(cache: string, log: Log) {
     this.cache = cache;
     this.log = log;
-    this.#lock = lock;
   }
 
   /** Logs a step's start and its duration. A failure is logged at once, because its error is reported only after the other steps. */
@@ -63,7 +62,7 @@ export class Installer {
   /** Runs a program in `/`, where it finds none of the caller's settings. It inherits the lock, because it may outlive this process. */
   execute(program: string, args: readonly string[]): ReturnType<typeof exitOf> {
     const env = { ...process.env, REGENT_CACHE: this.cache };
-    const child = spawn(program, args, { cwd: '/', env, stdio: ['ignore', 'pipe', 'pipe', this.#lock] });
+    const child = spawn(program, args, { cwd: '/', env, stdio: ['ignore', 'pipe', 'pipe', heldLock.getStore()] });
     if (child.stdout !== null) createInterface({ input: child.stdout }).on('line', this.log);
     return exitOf(child);
   }

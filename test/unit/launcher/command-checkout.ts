@@ -12,7 +12,8 @@ import { FakeCheckout, type Ended, type RunOptions } from './fake-checkout.ts';
 const builder = `
 import { MachineError } from '../../domain/errors.ts';
 import { command } from '../../util/process.ts';
-export const buildLowerLayers = (cache, log, { kind }) => command('build-layers', [kind]);
+import { runDownload } from './steps.ts';
+export const buildLowerLayers = (cache, log, { kind }) => runDownload('Debian', 'build-layers', [kind]);
 export async function buildImage(cache, log, { kind }, renewed) {
   await command('build-image', renewed === undefined ? [kind] : [kind, 'renewed']);
   throw new MachineError('reached the last step');

@@ -1,6 +1,8 @@
 /** The steps of a first start run side by side, and survive an interruption. */
 import assert from 'node:assert/strict';
+import { join } from 'node:path';
 import { after, test } from 'node:test';
+import { command, tryCommand } from '../../../src/util/process.ts';
 import { CommandCheckout } from './command-checkout.ts';
 import { needsPrivileges } from './fake-checkout.ts';
 
@@ -45,4 +47,17 @@ test('Ctrl-C stops all steps, and the next run repeats only those', needsPrivile
   assert.match(stderr, /installed the inspector's page[^]*reached the last step/);
   assert.doesNotMatch(stderr, /scripts for reports/);
   assert.deepEqual(checkout.callsOf(/^mark timeout/), []);
+});
+
+test('a build that outlives its command keeps the next installation waiting', needsPrivileges, async () => {
+  checkout.reset();
+  setSteps({ layers: 'kill $PPID; await end' });
+  checkout.provideClusterTools();
+  await checkout.run(['inspect', '/nonexistent.json']);
+  assert.equal((await checkout.runIsolated(['up'])).code, 143);
+  const lock = join(checkout.cache, 'lock');
+  const { exitCode } = await tryCommand('flock', ['--nonblock', lock, 'true']);
+  checkout.write('end', '');
+  assert.equal(exitCode, 1);
+  await command('flock', [lock, 'true']);
 });
