@@ -43,6 +43,7 @@ export interface FileContext {
 }
 
 export class FileWorkload implements Workload {
+  readonly operation = 'file change';
   readonly #root = `chaos-files-${randomUUID()}`;
   readonly #context: FileContext;
   readonly #directories: Directory[] = [];
@@ -65,16 +66,16 @@ export class FileWorkload implements Workload {
     ]);
   }
 
-  endLoad(): void {
-    this.#isStopped = true;
+  successes(): number {
+    return this.#directories.flatMap(({ changes }) => changes).filter(({ isAcknowledged }) => isAcknowledged).length;
   }
 
   async stop(): Promise<WorkloadResult> {
-    this.endLoad();
+    this.#isStopped = true;
     await this.#loops;
     const failures = await this.#finalPass();
     const changes = this.#directories.flatMap((directory) => directory.changes);
-    const acknowledged = changes.filter(({ isAcknowledged }) => isAcknowledged).length;
+    const acknowledged = this.successes();
     const reads = this.#directories.flatMap((directory) => directory.reads).length;
     const increments = this.#increments.filter(({ value }) => value !== null).length;
     const violations = [

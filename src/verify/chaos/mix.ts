@@ -17,7 +17,7 @@ import { containerClient, jupyterClient, type ContainerClient } from './file-cli
 import { FileWorkload } from './file-workload.ts';
 import { requireHealthy, failuresOf } from './round.ts';
 import { killBrick, killStorageClient } from './storage-faults.ts';
-import { etcdWorkload, jupyterWorkload, shareWorkload, type Workload, type WorkloadContext } from './workloads.ts';
+import { awaitSuccesses, etcdWorkload, jupyterWorkload, shareWorkload, type Workload, type WorkloadContext } from './workloads.ts';
 
 const named = (...names: readonly FaultName[]): readonly Fault[] => names.map((name) => faults[name]);
 
@@ -29,8 +29,7 @@ const otherFaults = [...named('move-leader', 'kill-daemon', 'kill-agent', 'kill-
 const maxPauseMs = 6_000;
 const effectTimeoutMs = 15_000;
 const repairTimeoutMs = 180_000;
-/** The workloads end after this much of the final wait. They can saturate a small machine, where C7's requests would then time out. */
-const loadedRepairMs = 30_000;
+const successTimeoutMs = 60_000;
 const pollIntervalMs = 500;
 
 export interface MixResult {
@@ -63,6 +62,11 @@ export async function runMix(
   const watch = await watchDowntime(cluster.outside, cluster.token);
   const workloads = [etcdWorkload(context), jupyterWorkload(context), shareWorkload(context), fileWorkload(context)];
   try {
+    const unready = await awaitSuccesses(workloads, 'before the first fault', successTimeoutMs);
+    if (unready.length > 0)
+      throw new RegentError('REGENT_CHAOS', unready.join('; '), {
+        next: "No fault was injected. Check `./regent status` and the host's load.",
+      });
     const injected: string[] = [];
     const recoveries: Promise<readonly string[]>[] = [];
     let possible = [...memberFaults, ...otherFaults];
@@ -92,11 +96,9 @@ export async function runMix(
     }
     const lastMs = performance.now();
     const failed = (await Promise.all(recoveries)).flat();
-    const loadEndsMs = performance.now() + loadedRepairMs;
     let last: readonly string[] = [];
     const isRepaired = await waitUntil(
       async () => {
-        if (performance.now() > loadEndsMs) for (const workload of workloads) workload.endLoad();
         last = await checkConditions(cluster).then(failuresOf, (error: unknown) => [String(error)]);
         return last.length === 0;
       },
@@ -105,6 +107,7 @@ export async function runMix(
     );
     const repairedMs = Math.round(performance.now() - lastMs);
     containers = await refreshContainers(cluster, containers);
+    failed.push(...(await awaitSuccesses(workloads, 'after the last fault', successTimeoutMs)));
     const results = await Promise.all(workloads.map((workload) => workload.stop(containers)));
     const violations = [...failed, ...(isRepaired ? [] : last), ...results.flatMap((result) => result.violations)];
     return {

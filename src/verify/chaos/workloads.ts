@@ -3,6 +3,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { randomUUID } from 'node:crypto';
 import type { Operation, Value } from '../../domain/etcd/linearizability.ts';
 import { RegisterHistories } from '../../domain/etcd/register-histories.ts';
+import { waitUntil } from '../../util/wait.ts';
 import { etcdEndpoints, execIn, exitReason, type ObservedContainer } from '../cluster-view.ts';
 import type { ChaosCluster } from './cluster.ts';
 import { jupyterClient } from './file-clients.ts';
@@ -14,8 +15,10 @@ export interface WorkloadResult {
 }
 
 export interface Workload {
-  /** Starts no further operation, and leaves the data for `stop` to check. */
-  readonly endLoad: () => void;
+  /** What it does, such as "save through Jupyter". */
+  readonly operation: string;
+  /** The number of acknowledged writes so far. */
+  readonly successes: () => number;
   /** Stops the workload and checks its data. Call this once the cluster is healthy again. */
   readonly stop: (containers: readonly ObservedContainer[]) => Promise<WorkloadResult>;
 }
@@ -34,10 +37,21 @@ const saveTimeoutMs = 10_000;
 const finalCheck = { timeoutMs: 120_000 };
 const writeTimeoutMs = 8_000;
 
+/** Waits for a further success of each workload, and returns a message for each that has none. Without writes, nothing can be lost. */
+export async function awaitSuccesses(workloads: readonly Workload[], when: string, timeoutMs: number): Promise<readonly string[]> {
+  const failures = workloads.map(async (workload) => {
+    const before = workload.successes();
+    const hasSucceeded = await waitUntil(() => workload.successes() > before, timeoutMs);
+    return hasSucceeded ? [] : `no ${workload.operation} succeeded within ${timeoutMs / 1_000} s ${when}`;
+  });
+  return (await Promise.all(failures)).flat();
+}
+
 /** Four clients read, write and compare-and-swap the same keys through random members. The history must be linearizable. */
 export function etcdWorkload({ cluster, containers, random }: WorkloadContext): Workload {
   const prefix = `regent-chaos/${randomUUID()}/`;
   const histories = new RegisterHistories();
+  let writes = 0;
   let isStopped = false;
 
   async function client(number: number): Promise<void> {
@@ -61,6 +75,7 @@ export function etcdWorkload({ cluster, containers, random }: WorkloadContext): 
             () => true,
             () => false,
           );
+          if (isDone) writes += 1;
           record({ kind: 'write', value, calledMs, returnedMs: isDone ? performance.now() : null });
         } else {
           const done = await cluster.registers.swap(endpoint, key, last, value).catch(() => null);
@@ -73,7 +88,8 @@ export function etcdWorkload({ cluster, containers, random }: WorkloadContext): 
 
   const clients = Promise.all(Array.from({ length: etcdClients }, (_, number) => client(number)));
   return {
-    endLoad: () => void (isStopped = true),
+    operation: 'write to etcd',
+    successes: () => writes,
     async stop() {
       isStopped = true;
       await clients;
@@ -118,7 +134,8 @@ export function jupyterWorkload({ cluster }: WorkloadContext): Workload {
 
   const saving = save();
   return {
-    endLoad: () => void (isStopped = true),
+    operation: 'save through Jupyter',
+    successes: () => saves,
     async stop(containers) {
       isStopped = true;
       await saving;
@@ -159,7 +176,8 @@ export function shareWorkload({ cluster, containers, random }: WorkloadContext):
 
   const writing = write();
   return {
-    endLoad: () => void (isStopped = true),
+    operation: 'write to the shared storage',
+    successes: () => acknowledged.length,
     async stop(now) {
       isStopped = true;
       await writing;

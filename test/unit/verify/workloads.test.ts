@@ -1,7 +1,7 @@
 /** The chaos workloads detect lost data. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { etcdWorkload, shareWorkload, type WorkloadResult } from '../../../src/verify/chaos/workloads.ts';
+import { awaitSuccesses, etcdWorkload, shareWorkload, type WorkloadResult } from '../../../src/verify/chaos/workloads.ts';
 import type { ObservedContainer } from '../../../src/verify/cluster-view.ts';
 import type { ChaosCluster } from '../../../src/verify/chaos/cluster.ts';
 import type { EtcdRegisters } from '../../../src/ports/etcd-registers.ts';
@@ -63,4 +63,14 @@ test('the share workload tells a failed read from lost files, and keeps the evid
   const { violations } = await runWorkload(shareWorkload, { ...world, engine: { ...world.engine, exec } });
   assert.match(violations[0] ?? '', /^t1 cannot read \/shared\/notebooks\/chaos-\S+: timed out$/);
   assert.doesNotMatch(scripts.join('\n'), /rm -rf/);
+});
+
+test('a workload whose writes no longer succeed is reported, whatever succeeded before', async (t) => {
+  const registers = fakeRegisters(() => false);
+  const cluster = { ...new FakeCluster().world, registers };
+  const workload = etcdWorkload({ cluster, containers: () => containers, random: () => 0.6 });
+  t.after(() => workload.stop(containers));
+  assert.deepEqual(await awaitSuccesses([workload], 'at first', 60_000), []);
+  t.mock.method(registers, 'write', () => Promise.reject(new Error('no leader')));
+  assert.deepEqual(await awaitSuccesses([workload], 'at last', 100), ['no write to etcd succeeded within 0.1 s at last']);
 });
