@@ -1,6 +1,6 @@
 /** Timeouts that tell a slow process from a stuck one. On a loaded host, a slow process is runnable or waits for the disk. */
 import { readdirSync } from 'node:fs';
-import { getPriority } from 'node:os';
+import { cpus, getPriority, loadavg } from 'node:os';
 import { setTimeout as delay } from 'node:timers/promises';
 import { attempt } from './attempt.ts';
 import { tryRead } from './files.ts';
@@ -9,6 +9,9 @@ import { poll } from './wait.ts';
 const sampleIntervalMs = 500;
 /** Kernels, terminals and background work add at least this to the niceness that they inherit. No start waits for them. */
 const backgroundNiceness = 10;
+const overloadedTasksPerCpu = 6;
+/** On an overloaded host, time counts this much less against a wait. */
+const overloadStretch = 10;
 
 export interface ProgressLimits {
   readonly timeoutMs: number;
@@ -17,6 +20,8 @@ export interface ProgressLimits {
   readonly isProgressing: () => boolean;
   /** Bounds the wait for a process that spins or hangs in the kernel. Default: five minutes. */
   readonly maxExtensionMs?: number;
+  /** Samples whether the host is overloaded, which stretches both the timeout and its extension. Default: never. */
+  readonly isOverloaded?: () => boolean;
 }
 
 /**
@@ -26,22 +31,29 @@ export interface ProgressLimits {
 export async function pollWhileProgressing<T>(
   probe: () => T | Promise<T>,
   isDone: (result: T) => boolean,
-  { timeoutMs, intervalMs, isProgressing, maxExtensionMs = 300_000 }: ProgressLimits,
+  { timeoutMs, intervalMs, isProgressing, isOverloaded, maxExtensionMs = 300_000 }: ProgressLimits,
 ): Promise<T> {
   let deadlineMs = performance.now() + timeoutMs;
-  const latestMs = deadlineMs + maxExtensionMs;
+  let latestMs = deadlineMs + maxExtensionMs;
   let result = await poll(probe, isDone, timeoutMs / 2, intervalMs);
   let sampledMs = deadlineMs - timeoutMs / 2;
   while (!isDone(result)) {
     // The pause also keeps the work that a probe causes out of the sample.
     await delay(Math.min(sampleIntervalMs, timeoutMs / 10));
     const nowMs = performance.now();
-    if (isProgressing()) deadlineMs += nowMs - sampledMs;
+    const excusedMs = isOverloaded?.() === true ? (nowMs - sampledMs) * (1 - 1 / overloadStretch) : 0;
+    deadlineMs += isProgressing() ? nowMs - sampledMs : excusedMs;
+    latestMs += excusedMs;
     sampledMs = nowMs;
     result = await probe();
     if (nowMs > Math.min(deadlineMs, latestMs)) break;
   }
   return result;
+}
+
+/** Whether the load average, which counts the tasks that wait for a CPU or the disk, is far above the number of CPUs. */
+export function hasLongRunQueue(): boolean {
+  return (loadavg()[0] ?? 0) >= overloadedTasksPerCpu * Math.max(1, cpus().length);
 }
 
 /** Whether a thread of the process runs, waits for a CPU or waits for the disk. Background work does not count. */

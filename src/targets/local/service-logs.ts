@@ -2,7 +2,7 @@
 import { join } from 'node:path';
 import { isUnanswered } from '../../adapters/clients/etcd-json.ts';
 import { MachineError } from '../../domain/errors.ts';
-import { isWorking, pollWhileProgressing } from '../../util/progress-wait.ts';
+import { hasLongRunQueue, isWorking, pollWhileProgressing } from '../../util/progress-wait.ts';
 import { clusterPids } from './cgroups.ts';
 import { servicesFolder, type LocalCluster } from './description.ts';
 import { supervisorLogFolder } from './services.ts';
@@ -16,7 +16,10 @@ const cannotExecute = /unable to start \.\/run|exited with status 12[67]$/;
 /** This many reports of the supervisor within one wait indicate a crash loop, which is work but no progress. */
 const crashLoopReports = 5;
 
-/** Polls for a step of the cluster's start, and resolves to the last result. The timeout is extended while its processes are working. */
+/**
+ * Polls for a step of the cluster's start, and resolves to the last result. The timeout is extended while its processes are working, and
+ * while they run on an overloaded host.
+ */
 export function pollStartup<T>(
   cluster: Logged,
   probe: () => T | Promise<T>,
@@ -27,7 +30,8 @@ export function pollStartup<T>(
   const countReports = (): number => readLog(supervisorLogFolder(servicesFolder(cluster))).length;
   const reportsBefore = countReports();
   const isProgressing = (): boolean => countReports() < reportsBefore + crashLoopReports && clusterPids(cluster.name).some(isWorking);
-  return pollWhileProgressing(probe, isDone, { timeoutMs, intervalMs, isProgressing });
+  const isOverloaded = (): boolean => hasLongRunQueue() && clusterPids(cluster.name).length > 0;
+  return pollWhileProgressing(probe, isDone, { timeoutMs, intervalMs, isProgressing, isOverloaded });
 }
 
 /** Runs an idempotent step of the cluster's start, and repeats it while the infra etcd is too slow to answer. */

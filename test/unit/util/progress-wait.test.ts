@@ -29,3 +29,12 @@ test('endless progress extends a wait only up to a limit', async () => {
 test('a quick wait takes no sample', async () => {
   assert.ok(await pollWhileProgressing(() => true, Boolean, { timeoutMs: 20, isProgressing: () => assert.fail('sampled') }));
 });
+
+test('an overload stretches both the timeout and its extension, but the wait still ends', async () => {
+  for (const isProgressing of [() => true, () => false]) {
+    const beganMs = performance.now();
+    const limits = { timeoutMs: 40, isProgressing, maxExtensionMs: 10, isOverloaded: () => true };
+    assert.equal(await pollWhileProgressing(() => false, Boolean, limits), false);
+    assert.ok(performance.now() - beganMs >= 200);
+  }
+});

@@ -18,13 +18,15 @@ import { runningVersion } from '../versions/running.ts';
 import { freeMibAt } from '../../../util/files.ts';
 import { minFreeMib } from '../../../domain/monitoring/host-health.ts';
 import { succeeds } from '../../../util/attempt.ts';
+import { hasLongRunQueue, isWorking } from '../../../util/progress-wait.ts';
+import type { ClusterStatus } from '../../../domain/monitoring/status.ts';
 import { readStatus } from './api.ts';
 import { enginePings } from './docker.ts';
 
 export async function localStatus(name: string): Promise<StatusReport> {
   const { cluster, settings } = readClusterFiles(name);
   const services = servicesFolder(cluster);
-  const status = await readStatus(socketPath(name));
+  const status = await awaitStatus(name, services);
   if (status === null) throw await explainNoDaemon(cluster, services);
   const processes = serviceNames(services).map((role) => ({ role, pid: servicePid(services, role) }));
   const [isDockerUp, masters, zookeeper, imageMade, warnings] = await Promise.all([
@@ -51,6 +53,13 @@ export async function localStatus(name: string): Promise<StatusReport> {
       ...warnings.map((message) => ({ message })),
     ],
   };
+}
+
+/** Waits longer for a daemon that is runnable, and so only slow, than for one that is frozen. */
+async function awaitStatus(name: string, services: string): Promise<ClusterStatus | null> {
+  const status = await readStatus(socketPath(name));
+  const pids = daemonServices(services).flatMap((daemon) => servicePid(services, daemon) ?? []);
+  return status === null && (pids.some(isWorking) || hasLongRunQueue()) ? readStatus(socketPath(name), slowDaemonMs) : status;
 }
 
 export function problemsOf(
@@ -95,3 +104,4 @@ async function explainNoDaemon({ name, infraEtcd }: LocalCluster, services: stri
 }
 
 const pingMs = 2_000;
+const slowDaemonMs = 60_000;

@@ -50,6 +50,8 @@ import { needsToStart } from '../needs.ts';
 const healthyTimeoutMs = 120_000;
 /** A status request costs the daemon several milliseconds, so frequent requests delay the start that they wait for. */
 const statusIntervalMs = 200;
+/** An overloaded daemon responds late, and repeating the request would only add to its work. */
+const statusTimeoutMs = 30_000;
 
 export interface StartedCluster {
   readonly cluster: LocalCluster;
@@ -224,7 +226,7 @@ export function addClusterServices(cluster: LocalCluster, runtime: Runtime, sett
 async function awaitHealthy(cluster: LocalCluster, progress: Progress): Promise<ClusterStatus> {
   const beganMs = performance.now();
   const probe = async (): Promise<ClusterStatus | null> => {
-    const status = await readStatus(socketPath(cluster.name));
+    const status = await readStatus(socketPath(cluster.name), statusTimeoutMs);
     const sentence = status?.waitingFor.at(0);
     // Show only the first sentence. The rest is advice, which matters only if the wait persists.
     if (sentence !== undefined) progress.detail(sentence.split(/\. (?=[A-Z])/)[0] ?? sentence);
