@@ -1,6 +1,7 @@
 /** Runs restic 0.14 or newer. Secrets reach it through its environment only. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
+import { getPriority } from 'node:os';
 import { pipeline } from 'node:stream/promises';
 import { parseLocation } from '../../domain/backup/backup-location.ts';
 import { MachineError, RegentError } from '../../domain/errors.ts';
@@ -26,8 +27,8 @@ const commandNotFound = 127;
 export async function* restic(access: RepositoryAccess, args: readonly string[], options: ResticOptions): AsyncGenerator<Buffer> {
   const { input = () => [], idleTimeoutMs } = options;
   options.signal?.throwIfAborted();
-  // Compression must not take the CPU from etcd.
-  const niceness = args[0] === 'backup' || args[0] === 'forget' ? '5' : '0';
+  // Compression must not take the CPU from the cluster. `nice` is relative, so it also undoes the daemon's own high priority.
+  const niceness = args[0] === 'backup' || args[0] === 'forget' ? String(5 + Math.max(0, -getPriority())) : '0';
   const child = spawn('nice', ['-n', niceness, 'restic', '--no-cache', ...backendOptions(access), ...args], {
     cwd: '/',
     env: environment(access),
