@@ -245,5 +245,5 @@ setsid sh /run/log-in.sh >/dev/null 2>&1 &`,
 if (isInNamespace) {
   describe('logins between containers', cases);
 } else {
-  test('logins between containers', { skip: noNode, timeout: 900_000 }, (t) => rerunInNamespace(t, import.meta.filename));
+  test('SSH logins in real containers', { skip: noNode, timeout: 900_000 }, (t) => rerunInNamespace(t, import.meta.filename));
 }
