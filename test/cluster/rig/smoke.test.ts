@@ -19,6 +19,8 @@ topic('a new cluster', [], () => {
     const { containerId } = nodes.find(({ leader }) => leader) ?? assert.fail('there is no leader');
     await regent('docker', 'kill', containerId);
     await healthy([containerId]);
+    // The first kernel may time out while the replacement starts.
+    await jupyter.assertCellRuns();
     assert.equal(await jupyter.runCell('print(open("kept.txt").read())'), 'saved before the failover\n');
   });
 
