@@ -75,7 +75,7 @@ export function planRun(selection: Selection, options: PlanOptions): readonly (r
 
 function planTier(selection: Selection, tier: Tier | undefined, options: PlanOptions): readonly ScheduledStep[] {
   const { named, passed = [] } = selection;
-  const steps = [...stepsOf(selection, tier, options), ...(tier === 'ci' ? regressionSteps(selection, options) : [])];
+  const steps = [...stepsOf(selection, tier, options), ...regressionSteps(selection, tier, options)];
   const images = imageSteps(testFilesOf(steps), tier);
   const hasChecks = tier === undefined ? named.includes('unit') : tier !== 'basic';
   const ownChecks = hasChecks ? checks.filter(({ name }) => !passed.includes(name)) : [];
@@ -113,15 +113,18 @@ function imageSteps(files: readonly string[], tier: Tier | undefined): readonly 
   return [{ name: tier === 'basic' ? 'node image' : 'images', args, mode: tier === undefined ? 'alone' : 'build' }];
 }
 
-function regressionSteps({ skipped }: Selection, options: PlanOptions): readonly ScheduledStep[] {
-  const files = [...regressions.keys()].filter((file) => !skipped.includes(file));
+/** The remaining tier has all tests of CI, so it also runs the regressions of the suites that it leaves out. */
+function regressionSteps(selection: Selection, tier: Tier | undefined, options: PlanOptions): readonly ScheduledStep[] {
+  if (tier !== 'ci' && tier !== 'remaining') return [];
+  const complete = tier === 'ci' ? [] : selectSuites(selection).flatMap(([, suite]) => filesOf(suite));
+  const files = [...regressions.keys()].filter((file) => !selection.skipped.includes(file) && !complete.includes(file));
   if (files.length === 0) return [];
   const patterns = [...regressions.values()].flat().map((title) => `--test-name-pattern=^${RegExp.escape(title)}`);
   // Node sorts the files by their paths, so absolute ones come first.
   const paths = files.map((file) => (longestRegressions.test(file) ? join(installationRoot, file) : file));
   const name = 'regressions';
   const limits = { concurrency: 3, timeoutMs: 900_000, mode: 'shared' } as const;
-  return [{ ...testStep(limits, [...patterns, ...paths], pathOf(name, 'ci', 'jsonl', options)), name, env: options.contract.env }];
+  return [{ ...testStep(limits, [...patterns, ...paths], pathOf(name, tier, 'jsonl', options)), name, env: options.contract.env }];
 }
 
 /** Describes what a run leaves out, for its summary: one line for each command that runs more. */
@@ -143,14 +146,14 @@ export function describeOmissions(selection: Selection): readonly string[] {
   if (named.length > 0) return [names((_, name) => !named.includes(name)), ...cases];
   const beyondCi = [...suites.values()]
     .filter(({ isOptional }) => isOptional !== true)
-    .reduce((count, suite) => count + filesOf(suite, 'remaining').length - filesOf(suite, 'ci').length, 0);
+    .flatMap((suite) => filesOf(suite, 'remaining').filter((file) => suite.ci?.test(file) !== true && !regressions.has(file)));
   return [
     ...(missingPrivilege === undefined ? [] : [`The real cluster (a killed leader, a cell and verify): it needs ${missingPrivilege}`]),
     ...(tiers.includes('basic') ? [] : ['The basic tier: ./regent test']),
     ...(tiers.some((tier) => tier !== 'basic')
       ? []
       : ['The static checks, the complete models, Chromium and the journeys: ./regent test --ci']),
-    ...(tiers.includes('remaining') ? [] : [`${beyondCi - regressions.size} files that CI leaves out: ./regent test --all`]),
+    ...(tiers.includes('remaining') ? [] : [`${beyondCi.length} files that CI leaves out: ./regent test --all`]),
     ...cases,
     `${names(({ isOptional }, name) => isOptional === true && !(isFull && name === 'compat'))}: ./regent test SUITE`,
   ];

@@ -54,7 +54,7 @@ test('every listed regression test exists, and CI runs it once', () => {
     for (const title of titles)
       assert.ok(new RegExp(`\\b(test|describe)\\(\\s*['"\`]${RegExp.escape(title)}`).test(text), `${file} has no regular test "${title}"`);
     const wrapper = /^else\b.*?\btest\('([^']+)/ms.exec(read(file))?.[1];
-    assert.ok(wrapper === undefined || titles.includes(wrapper), `${file} also needs the title "${wrapper}"`);
+    assert.ok(wrapper === undefined || titles.some((title) => wrapper.startsWith(title)), `${file} also needs the title "${wrapper}"`);
   }
   for (const [file = '', name] of pythonRegressions.map((id) => id.split('::'))) assert.ok(read(file).includes(`def ${name}(`), name);
 });

@@ -21,8 +21,8 @@ const namesOf = (changes: Partial<Selection>): string[] => stepsOf(changes).map(
 const filesExcept = (folders: string): string[] =>
   globSync('test/**/*.test.ts', { cwd: installationRoot, exclude: [`test/*/{${folders}}/**`, 'test/fixtures/**'] }).toSorted();
 
-test('the two tiers run every file of the regular suites exactly once', () => {
-  const expected = filesExcept('compat,soak,engines,vm');
+test('the two tiers run every file of the regular suites and of CI exactly once', () => {
+  const expected = [...new Set([...filesExcept('compat,soak,engines,vm'), ...filesOf({ tiers: ['ci'] })])].toSorted();
   assert.deepEqual([...new Set([...filesOf({}), ...filesOf({ tiers: ['remaining'] })])].toSorted(), expected);
   assert.deepEqual(filesOf({ tiers: ['basic', 'remaining'] }), expected);
   assert.deepEqual(filesOf({ tiers: ['basic', 'remaining'], isFull: true }), filesExcept('soak,engines,vm'));
@@ -108,9 +108,8 @@ test('a skipped file does not run, and the summary names it', () => {
   const file = 'test/servers/hosts/upgrade.test.ts';
   const all = filesOf({ tiers: ['remaining'] });
   assert.ok(all.includes(file));
-  const steps = stepsOf({ tiers: ['remaining'], skipped: [file] });
   assert.deepEqual(
-    steps.flatMap(({ args }) => args.filter((argument) => all.includes(argument))).toSorted(),
+    filesOf({ tiers: ['remaining'], skipped: [file] }),
     all.filter((each) => each !== file),
   );
   assert.ok(describeOmissions(selection({ skipped: [file] })).includes(`${file}: skipped`));
