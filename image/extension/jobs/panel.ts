@@ -3,6 +3,7 @@ import { Dialog, showDialog, showErrorMessage } from '@jupyterlab/apputils';
 import { Widget } from '@lumino/widgets';
 import { element } from '../versions/element.ts';
 import { call, messageOf, type Job } from './api.ts';
+import { jobsIcon } from './icon.ts';
 import { showLog } from './log-dialog.ts';
 import { hint, input, table, updateChildren } from './parts.ts';
 import { showJobDialog } from './schedule-dialog.ts';
@@ -39,6 +40,7 @@ export class JobsPanel extends Widget {
     this.#open = open;
     this.addClass('regent-jobs');
     this.title.label = 'Jobs';
+    this.title.icon = jobsIcon;
     const runs = table('Runs', ['Run', 'Due', 'Status', 'Took', 'Open'], this.#runs);
     this.#panes.append(
       element('section', { className: 'regent-job-list' }, table('Jobs', ['Job', 'Recent runs', 'Latest'], this.#rows)),

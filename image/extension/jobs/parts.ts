@@ -25,18 +25,6 @@ export const input = (value: string, properties: Partial<HTMLInputElement> = {})
 export const select = (labels: Readonly<Record<string, string>>, chosen: string): HTMLSelectElement =>
   element('select', {}, ...Object.entries(labels).map(([value, label]) => new Option(label, value, value === chosen, value === chosen)));
 
-/** Formats a time in the job's zone, or in the browser's if the browser does not know that zone. */
-export function formatTime(atMs: number, timeZone?: string): string {
-  const year = new Date(atMs).getFullYear() === new Date().getFullYear() ? undefined : 'numeric';
-  const date = { weekday: 'short', day: 'numeric', month: 'short', year } as const;
-  const time = { hour: '2-digit', minute: '2-digit', hourCycle: 'h23', timeZoneName: 'short' } as const;
-  try {
-    return new Date(atMs).toLocaleString(undefined, { ...date, ...time, timeZone });
-  } catch {
-    return new Date(atMs).toLocaleString(undefined, { ...date, ...time });
-  }
-}
-
 export const durationMsOf = ({ startedMs, endedMs }: RunSummary): number =>
   startedMs === null ? 0 : Math.max(0, (endedMs ?? Date.now()) - startedMs);
 

@@ -1,7 +1,8 @@
 /** The part of the form that chooses a schedule and its zone. The daemon computes the preview, so it shows the times that will be used. */
+import { formatTime } from '../time.ts';
 import { element } from '../versions/element.ts';
 import { call, messageOf } from './api.ts';
-import { field, fields, formatTime, hint, input, select } from './parts.ts';
+import { field, fields, hint, input, select } from './parts.ts';
 
 const previewDelayMs = 200;
 const custom = 'C';
@@ -87,7 +88,7 @@ export class ScheduleFields {
     const lines = await call('preview', { ...given, schedule: given.schedule ?? undefined }).then(
       ({ description, timezone, nextTimesMs }) => {
         this.#zone.placeholder ||= timezone;
-        const times = nextTimesMs.map((atMs, k) => hint(`${k === 0 ? 'Next' : 'Then'}: ${formatTime(atMs, timezone)}`));
+        const times = nextTimesMs.map((atMs, k) => hint(`${k === 0 ? 'Next' : 'Then'}: ${formatTime(atMs, { timeZone: timezone })}`));
         return [element('strong', {}, description), ...times];
       },
       (error: unknown) => [element('span', { className: 'regent-job-problem' }, messageOf(error))],

@@ -1,8 +1,9 @@
 /** The panel's elements. They hold no listeners: a control names its action, job and run in data attributes. */
 import { PageConfig } from '@jupyterlab/coreutils';
+import { formatTime } from '../time.ts';
 import { element } from '../versions/element.ts';
 import { isActive, type Job, type Run } from './api.ts';
-import { badge, durationMsOf, formatDuration, formatTime, hint, row, warning } from './parts.ts';
+import { badge, durationMsOf, formatDuration, hint, row, warning } from './parts.ts';
 
 export type Action = 'select' | 'run' | 'edit' | 'pause' | 'resume' | 'remove' | 'notebook' | 'result' | 'log' | 'cancel';
 
@@ -20,7 +21,8 @@ function reportLink(job: Job, run?: number): HTMLElement {
   return element('a', { href, target: '_blank', ariaLabel: spoken('Report of', job, run) }, 'Report');
 }
 
-const nextOf = ({ isPaused, nextMs, timezone }: Job): string => (isPaused ? 'Paused' : nextMs === null ? '' : formatTime(nextMs, timezone));
+const nextOf = ({ isPaused, nextMs, timezone }: Job): string =>
+  isPaused ? 'Paused' : nextMs === null ? '' : formatTime(nextMs, { timeZone: timezone });
 
 /** Returns one bar for each recent run, whose height shows its duration. */
 function bars(job: Job): HTMLElement {
@@ -71,6 +73,7 @@ export function runRow(job: Job, run: Run): HTMLElement {
     ...(result === null ? [] : [button('Result', 'result', job, number)]),
     ...(isActive(run) ? [button('Cancel', 'cancel', job, number)] : result === null ? [] : [reportLink(job, number)]),
   ];
-  const due = formatTime(dueMs, job.timezone) + (lastDueMs > dueMs ? ` to ${formatTime(lastDueMs, job.timezone)}` : '');
+  const zone = { timeZone: job.timezone };
+  const due = formatTime(dueMs, zone) + (lastDueMs > dueMs ? ` to ${formatTime(lastDueMs, zone)}` : '');
   return row([String(number)], [due, hint(reason ?? '')], [badge(status)], [formatDuration(run)], actions);
 }

@@ -4,6 +4,7 @@ import { PathExt } from '@jupyterlab/coreutils';
 import type { Contents } from '@jupyterlab/services';
 import { historyIcon } from '@jupyterlab/ui-components';
 import { Widget } from '@lumino/widgets';
+import { formatTime } from '../time.ts';
 import { purgeHistory, purgeVersion, type Restorer } from './actions.ts';
 import { compare, listVersions, type Version } from './api.ts';
 import { notice, showComparison } from './comparison.ts';
@@ -121,7 +122,7 @@ export class VersionsPanel extends Widget {
 
   #describe({ path, type, kind, atMs, bytes, isSameAsFile, author }: Version): string {
     const name = this.#isFolder || path !== this.path ? path + (type === 'directory' ? '/' : '') : kindLabels[kind];
-    return `${formatTime(atMs)} · ${name}${author === undefined ? '' : ` by ${author}`} · ${isSameAsFile === true ? 'same as now' : formatSize(bytes)}`;
+    return `${timeOf(atMs)} · ${name}${author === undefined ? '' : ` by ${author}`} · ${isSameAsFile === true ? 'same as now' : formatSize(bytes)}`;
   }
 
   async #showSelected(): Promise<void> {
@@ -145,8 +146,8 @@ async function detailsOf(version: Version, against: Version | undefined): Promis
 }
 
 const headingOf = (version: Version | undefined): string =>
-  version === undefined ? 'Current file' : `${kindLabels[version.kind]} · ${formatTime(version.atMs)}`;
-const formatTime = (atMs: number): string => new Date(atMs).toLocaleString();
+  version === undefined ? 'Current file' : `${kindLabels[version.kind]} · ${timeOf(version.atMs)}`;
+const timeOf = (atMs: number): string => formatTime(atMs, { hasSeconds: true });
 const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error));
 
 function formatSize(bytes: number): string {

@@ -1,5 +1,6 @@
-/** The gateway's own pages. They load nothing from Jupyter. */
+/** The gateway's own pages. They embed the reports' stylesheet, and load nothing from Jupyter. */
 import { hash } from 'node:crypto';
+import { readFileSync } from 'node:fs';
 import type { PersonalToken, Role } from '../../domain/logins/state.ts';
 import { minPasswordLength } from './passwords.ts';
 
@@ -25,10 +26,13 @@ function markup(literals: TemplateStringsArray, ...parts: readonly Part[]): Html
   return new Html(literals.map((literal, k) => literal + render(parts[k])).join(''));
 }
 
-const style = markup`:root{color-scheme:light dark;font:1rem/1.5 system-ui,sans-serif}main{max-width:30rem;margin:3rem auto;padding:0 1rem}
-label{display:block;margin:1rem 0}input,select{display:block;box-sizing:border-box;width:100%}
-input,select,button{font:inherit;padding:.4rem}
-table{width:100%;text-align:left}code{overflow-wrap:anywhere}[role=alert]{border-left:.25rem solid #c00;padding-left:.75rem}`;
+const stylesheet = new URL('../../../image/python/src/regent_jupyter/reports/templates/page.css', import.meta.url);
+const style = new Html(readFileSync(stylesheet, 'utf8'));
+
+/** Formats a time as the reports do: `Mon 4 Jan 2027, 06:30 UTC`. */
+function formatTime(atMs: number): string {
+  return new Date(atMs).toUTCString().replace(/, 0?(.+) (\d+:\d+):\d+ GMT/, ' $1, $2 UTC');
+}
 
 /** Without TLS there is no clipboard API. */
 const copyScript = markup`const button = document.getElementById('copy');
@@ -48,8 +52,8 @@ function page(title: string, problem: string | undefined, content: Html): Page {
   return (cluster) =>
     markup`<!doctype html><html lang="en"><meta charset="utf-8"><meta name="viewport" content="width=device-width,initial-scale=1">
 <title>${title} · ${cluster}</title><link rel="icon" href="data:,"><style>${style}</style>
-<main><p>Jupyter on <strong>${cluster}</strong></p><h1>${title}</h1>
-${problem !== undefined && markup`<p role="alert">${problem}</p>`}${content}</main></html>`.text;
+<body class="narrow"><header><div><small>Jupyter on <strong>${cluster}</strong></small><h1>${title}</h1></div></header><main>
+${problem !== undefined && markup`<p class="notice bad" role="alert">${problem}</p>`}${content}</main></html>`.text;
 }
 
 interface LoginForm {
@@ -63,7 +67,7 @@ interface LoginForm {
 export function loginPage({ baseUrl, next, hasSso, isFromOtherSite }: LoginForm, problem?: string): Page {
   const query = `?next=${encodeURIComponent(next)}`;
   const content = markup`${isFromOtherSite && markup`<p><a href="${next}">Continue, if you are already logged in</a></p>`}
-${hasSso && markup`<p><a href="${baseUrl}login/sso${query}">Log in with single sign-on</a></p>`}
+${hasSso && markup`<nav><a href="${baseUrl}login/sso${query}">Log in with single sign-on</a></nav>`}
 <form method="post" action="${baseUrl}login${query}">
 <label>Name <input name="name" autocomplete="username" autocapitalize="none" spellcheck="false" required></label>
 <label>Password <input name="password" type="password" autocomplete="current-password" required></label>
@@ -117,15 +121,15 @@ interface AccountView {
 export function accountPage({ baseUrl, name, role, hasPassword, tokens, newToken }: AccountView, problem?: string): Page {
   const rows = tokens.map(
     (token) => markup`<tr><td>${token.name}<td>${role === 'editor' ? token.role : role}
-<td>${new Date(token.expiresMs).toISOString().slice(0, 10)}
+<td>${formatTime(token.expiresMs)}
 <td><button name="revoke" value="${token.name}" aria-label="Revoke ${token.name}">Revoke</button>`,
   );
   const table = markup`<form method="post"><table><tr><th>Name<th>Role<th>Expires<th>Action${rows}</table></form>`;
-  const created = markup`<p role="status">Copy your new token now. It is not shown again:<br><code>${newToken}</code>
+  const created = markup`<p class="notice good" role="status">Copy your new token now. It is not shown again: <code>${newToken}</code>
 <button id="copy">Copy</button></p><script>${copyScript}</script>`;
   const content = markup`<p>You are <strong>${name}</strong> (${role}).</p>
-<p><a href="${baseUrl}lab">Open JupyterLab</a> · ${hasPassword && markup`<a href="${baseUrl}login/password">Change password</a> ·`}
-<a href="${baseUrl}logout">Log out</a></p><h2>Personal tokens</h2>${newToken !== undefined && created}
+<nav><a href="${baseUrl}lab">Open JupyterLab</a>${hasPassword && markup`<a href="${baseUrl}login/password">Change password</a>`}
+<a href="${baseUrl}logout">Log out</a></nav><h2>Personal tokens</h2>${newToken !== undefined && created}
 ${rows.length > 0 && table}<form method="post"><label>Token name <input name="name" maxlength="64" required></label>
 <label>Days until it expires <input name="days" type="number" min="1" max="${maxTokenDays}" value="30" required></label>
 <label>Role <select name="role">${role === 'editor' && markup`<option>editor`}<option>viewer</select></label>

@@ -129,8 +129,6 @@ export function dataFolderTests(): void {
     await entry('sales.csv').click();
     await page.keyboard.press('Delete');
     await page.getByText(/permanently delete/).waitFor();
-    if (process.env['REGENT_PICTURES'] !== undefined)
-      await page.screenshot({ path: join(import.meta.dirname, '../../../../docs/images/data-folders.png') });
     await page.locator('.jp-Dialog .jp-mod-accept').click();
     await until('the file is deleted', () => !existsSync(join(top, 'results/sales.csv')), 20_000);
   });

@@ -29,7 +29,7 @@ export function browserTests(world: World, internet: Internet): void {
   async function beginSignOn(url: string): Promise<Page> {
     const page = await newPage(browser);
     await page.goto(`${url}login/account`);
-    await savePicture(page, 'single-sign-on', { clip: { x: 280, y: 0, width: 720, height: 450 } });
+    await savePicture(page, 'single-sign-on', { clip: { x: 280, y: 0, width: 720, height: 410 } });
     await page.getByRole('link', { name: 'Log in with single sign-on' }).click();
     return page;
   }
@@ -100,16 +100,17 @@ export function browserTests(world: World, internet: Internet): void {
   test('the pages name the cluster, a button copies the token, and a form changes the password', async () => {
     const invitation = await world.invite('alice');
     const page = await newPage(browser);
-    await page.setViewportSize({ width: 720, height: 830 });
+    await page.setViewportSize({ width: 720, height: 850 });
     await page.goto(invitation);
     assert.equal(await page.title(), 'Set your password · team');
-    await savePicture(page, 'invitation', { clip: { x: 0, y: 0, width: 720, height: 410 } });
+    await savePicture(page, 'invitation', { clip: { x: 0, y: 0, width: 720, height: 360 } });
     assert.equal((await world.nobody().accept(invitation)).status, 303);
     for (const [name, url] of Object.entries({ 'VS Code': world.url, script: insecureUrl() })) {
       await page.goto(`${url}login/account`);
       assert.equal(await page.title(), 'Log in · team');
       await logIn(page, 'alice');
       const token = await createToken(page, name);
+      assert.match(await page.getByRole('row', { name }).innerText(), /\t\w{3} [1-9]\d? \w{3} \d{4}, \d\d:\d\d UTC\t/);
       if (url === world.url) await savePicture(page, 'account');
       await page.getByRole('button', { name: 'Copy' }).click();
       await page.getByRole('button', { name: 'Copied' }).waitFor();

@@ -81,7 +81,7 @@ export function jobCases(current: () => World): void {
     await page.getByLabel('Time zone').fill('Europe/Berlin');
     await page.getByLabel('Parameter region').fill('north');
     await page.getByText('At 07:30, Monday through Friday (Europe/Berlin)').waitFor();
-    assert.equal(await page.getByText(/^(Next|Then): .*07:30/).count(), 3);
+    assert.equal(await page.getByText(/^(Next|Then): \w{3} \d+ \w{3} \d{4}, 07:30 CES?T$/).count(), 3);
     await savePicture(page.locator('.jp-Dialog-content'), 'job-dialog');
     await page.getByLabel('Repeat').selectOption('Custom (cron)');
     for (const [schedule, words] of Object.entries({ '61 * * * *': 'invalid schedule', '* * * * *': 'Every minute' })) {
@@ -158,6 +158,7 @@ export function jobCases(current: () => World): void {
     const rows = page.getByRole('table', { name: 'Jobs' }).locator('tbody tr');
     assert.match(await rows.first().innerText(), /^orders.*failed\s+\d+ /s);
     assert.equal(await rows.first().getByRole('img').getAttribute('aria-label'), 'succeeded, succeeded, succeeded, failed');
+    await page.getByRole('tab', { name: 'Jobs' }).locator('[data-icon="regent:jobs"]').waitFor();
     await savePicture(page, 'jobs');
     await rows.first().getByTitle('Run 4: failed').click();
     await page.getByText(/<b>Orders<\/b> per day:.*ZeroDivisionError/s).waitFor();

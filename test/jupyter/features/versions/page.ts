@@ -61,7 +61,10 @@ export function pageCases(current: () => Server): void {
     await page.getByRole('menuitem', { name: 'File', exact: true }).click();
     await choose('Earlier Versions');
     await panel.locator('del', { hasText: 'print("<b>draft</b>")' }).waitFor();
-    assert.match((await list.getByRole('option').first().textContent()) ?? '', /Checkpoint · same as now/);
+    assert.match(
+      (await list.getByRole('option').first().textContent()) ?? '',
+      /^\w{3} \d+ \w{3} \d{4}, [\d:]{8} \S+ · Checkpoint · same as now/,
+    );
     await list.getByRole('option').last().click();
     await panel.locator('del', { hasText: '48210' }).waitFor();
     assert.deepEqual(await panel.locator('mark').allTextContents(), ['paid', 'shipped', 'sum', 'mean']);
@@ -71,7 +74,8 @@ export function pageCases(current: () => Server): void {
     assert.equal(await page.evaluate('window.hasRun'), undefined);
     const colorOf = (name: string) => page.evaluate(`getComputedStyle(document.querySelector('.regent-versions-${name}')).backgroundColor`);
     assert.notEqual(await colorOf('restore'), await colorOf('purge'));
-    await savePicture(page, 'versions');
+    // The picture omits the status bar, because this server has no cluster.
+    await savePicture(page, 'versions', { clip: { x: 0, y: 0, width: 1300, height: 496 } });
     await press('Restore');
     await panel.getByText('No differences.').waitFor();
     assert.equal(server.read('sales.ipynb'), original);
