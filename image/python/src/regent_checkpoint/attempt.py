@@ -166,7 +166,7 @@ class Attempt:
                 self._batches.append(batch)
                 may_change = not self.job.is_urgent or (self.capture.has_background_code and not _is_memory_tight())
                 if may_change and not self.is_cancelled:
-                    batch.detach(min(COPY_BYTES, memory.floor_bytes()))
+                    batch.detach(min(COPY_BYTES if batch.size <= COPY_BYTES else LARGE_BYTES, memory.floor_bytes()))
                 self.drafts |= batch.drafts
                 self._flushed_at = time.monotonic()
                 if is_awaited:

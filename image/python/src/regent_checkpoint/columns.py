@@ -8,7 +8,7 @@ from importlib import import_module
 from typing import Any
 
 from .arrays import make_array
-from .drafts import COPY_BYTES, Recording
+from .drafts import Recording
 from .headroom import Headroom
 from .streams import CHUNK_BYTES, ChunkWriter
 
@@ -18,7 +18,7 @@ NUMPY_TYPES = {"Float32", "Float64", "Datetime", "Duration", *(f"{kind}{bits}" f
 def reduce_polars(value: Any, stream: Recording, headroom: Headroom) -> Any:
     polars = sys.modules["polars"]
     is_frame = type(value) is polars.DataFrame
-    if not (is_frame or type(value) is polars.Series) or (size := value.estimated_size()) <= COPY_BYTES:
+    if not (is_frame or type(value) is polars.Series) or (size := value.estimated_size()) <= CHUNK_BYTES:
         return NotImplemented
     headroom.account(value, size)
     # These share the data, which Polars copies before it changes the original.

@@ -6,6 +6,8 @@ import signal
 import sys
 from contextlib import suppress
 
+from .threads import start_thread
+
 
 def spawn_python(arguments: list[str], stdout: int) -> int:
     """Returns the process id. An interrupt of the kernel's process group does not reach the process."""
@@ -15,8 +17,13 @@ def spawn_python(arguments: list[str], stdout: int) -> int:
 
 
 def kill(pid: int) -> None:
-    """Kills and reaps a child, unless the notebook's own code has reaped it."""
-    with suppress(ChildProcessError, ProcessLookupError):
+    """Kills a child, unless the notebook's own code has reaped it. A large process exits slowly, so another thread reaps it."""
+    with suppress(ChildProcessError, ProcessLookupError, RuntimeError):
         if os.waitpid(pid, os.WNOHANG)[0] == 0:
             os.kill(pid, signal.SIGKILL)
-            os.waitpid(pid, 0)
+            start_thread("regent-reaper", _reap, pid)
+
+
+def _reap(pid: int) -> None:
+    with suppress(ChildProcessError):
+        os.waitpid(pid, 0)
