@@ -4,6 +4,7 @@ import { chownSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { before, test } from 'node:test';
 import type { Job } from '../../../src/domain/jobs/job.ts';
+import type { LostVariable } from '../../../src/domain/jupyter/kernels.ts';
 import { readStatusOf } from '../../../src/targets/local/access/api.ts';
 import { until } from '../../support/deadline.ts';
 import { writeNotebook } from '../../support/job-notebooks.ts';
@@ -39,7 +40,17 @@ export function scheduledJobTests(): void {
 
 export function applyTests(): void {
   test('a new memory limit reaches every container without a failed request', async () => {
-    await assertNoRequestFails(() => regent('apply', '--mem', '1100'));
+    await using jupyter = await openJupyter();
+    const id = await jupyter.startKernel();
+    await jupyter.runInKernel(id, 'kept = [42]; log = open("/tmp/log", "w")');
+    await assertNoRequestFails(async () => {
+      const { lostVariables } = JSON.parse(await regent('apply', '--mem', '1100', '--json')) as { lostVariables: LostVariable[] };
+      const kernel = `kernel ${id}`;
+      const own = lostVariables.filter((variable) => variable.kernel === kernel);
+      assert.deepEqual(own, [{ kernel, name: 'log', reason: 'it holds a file' }]);
+    });
+    assert.match(await jupyter.runInKernel(id, 'print(kept)'), /^\[42\]$/m);
+    await jupyter.stopKernel(id);
     const limits = await succeeds(docker('inspect', '--format', '{{.HostConfig.Memory}}', ...(await members()).map(idOf)));
     assert.deepEqual(limits.split('\n').map(Number), Array(3).fill(1100 * 2 ** 20));
     await assertDataKept();
