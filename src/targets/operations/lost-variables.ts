@@ -34,7 +34,7 @@ export function warnAboutOldKernels(runningVersion: string | null, output: Outpu
   warn(
     output,
     `kernels that Regent ${runningVersion} started can lose variables when their containers are replaced, and cannot name them here. ` +
-      'This affects kernels that hold objects of Polars, LightGBM or other multithreaded libraries, or that compute in a background thread. ' +
+      'This affects kernels with objects of Polars, LightGBM or other multithreaded libraries, or with a busy background thread. ' +
       'To save such work to files first, press Ctrl-C now, and repeat the command later.',
   );
 }
