@@ -10,6 +10,7 @@ from dataclasses import dataclass
 from . import memory
 from .capture import IDLE_DELAY_S, SLOW_S, Capture, Rules
 from .drafts import COPY_BYTES, Batch, Draft
+from .headroom import release_free_memory
 from .progress import CrashMarker
 from .records import EVERYTHING, Head, Snapshot, describe, reachable
 from .store import Store
@@ -123,6 +124,8 @@ class Attempt:
             batch = self._flush()
             while not task.is_abandoned and not batch.written.wait(memory.POLL_S):
                 pass
+        if task.stage is Stage.ALONE:
+            task.headroom.reclaim()
         with self._lock:
             if not self._is_sealed:
                 self._marker.set([each.name for each in self.capture.tasks])
@@ -192,6 +195,8 @@ class Attempt:
                 self.cancel()
             for draft in self.drafts.values():
                 draft.drop()
+            if self.is_costly:
+                release_free_memory()
             self.settled.set()
             self.finished.set()
 

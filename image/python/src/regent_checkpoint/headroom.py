@@ -4,6 +4,7 @@ Keeps pickling from getting the kernel killed for lack of memory.
 A library may copy an object in one native call, which cannot be stopped. The size of that copy is therefore estimated beforehand.
 """
 
+import ctypes
 import sys
 import time
 from collections import defaultdict
@@ -24,6 +25,12 @@ def package_of(kind: type) -> str:
     return str(kind.__module__).partition(".")[0]
 
 
+def release_free_memory() -> None:
+    """malloc keeps what a pickling thread has freed for that thread, where the notebook cannot use it."""
+    with suppress(AttributeError):
+        ctypes.CDLL(None).malloc_trim(0)
+
+
 class Headroom:
     def __init__(self) -> None:
         self._own_bytes = memory.own_bytes()
@@ -39,6 +46,11 @@ class Headroom:
         if size > self._free_bytes // 4 or time.monotonic() - self._measured_at > memory.POLL_S:
             self._free_bytes, self._measured_at = memory.available_bytes(), time.monotonic()
         return size <= self._free_bytes - self._reserve_bytes
+
+    def reclaim(self) -> None:
+        """Measures again without the pickles that have been written or dropped, also those of an earlier save."""
+        release_free_memory()
+        self._own_bytes, self._measured_at = min(self._own_bytes, memory.own_bytes()), 0
 
     def account(self, value: object, size: int) -> None:
         """Notes memory that no object of another package can hide."""
