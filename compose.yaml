@@ -1,4 +1,4 @@
-# `docker compose up` starts a local cluster in one container, and prints its URLs. See docs/docker-compose.md.
+# `docker compose up` starts a local cluster in one container, and prints its URLs. See docs/operations/docker-compose.md.
 name: regent
 
 services:

@@ -1,4 +1,4 @@
-# Prometheus alert rules for Regent. The scrape job's name must start with "regent". See monitoring.md.
+# Prometheus alert rules for Regent. The scrape job's name must start with "regent". See operations/monitoring.md.
 groups:
   - name: regent
     rules:

@@ -1,4 +1,4 @@
-/** Renders docs/commands.md from the command definitions. */
+/** Renders docs/reference/commands.md from the command definitions. */
 import type { Command, Option } from 'commander';
 import { settingSpecs } from '../src/domain/settings.ts';
 import { pathOf, visibleCommands } from '../src/cli/command-tree.ts';

@@ -10,7 +10,7 @@ const schemaFile = 'regent.schema.json';
 /** Content by file name in `docs/`. */
 export function renderSettings(): ReadonlyMap<string, string> {
   return new Map([
-    ['settings.md', page()],
+    ['reference/settings.md', page()],
     [schemaFile, `${JSON.stringify(schema(), null, 2)}\n`],
     ['regent.yaml', example()],
   ]);
@@ -22,7 +22,7 @@ const withoutSyntax = (allowed: string): string => allowed.replace(/, such as (5
 function page(): string {
   const rows = settingSpecs.map(({ flag, help, allowed, fallback, commands }) => {
     const names = commands.map((command) => (command === 'rig' ? 'rig up' : command)).join(', ');
-    const usedBy = commands.includes('deploy') ? 'cluster.yaml only' : names || '[operator commands](operations.md)';
+    const usedBy = commands.includes('deploy') ? 'cluster.yaml only' : names || '[operator commands](../operations/operations.md)';
     return [`\`${flag}\``, usedBy, help, withoutSyntax(allowed), fallback === undefined ? '' : `\`${textOf(fallback)}\``];
   });
   const heading = ['key', 'option of', 'description', 'allowed', 'default'];
@@ -40,9 +40,9 @@ file serves all commands.
 \`up\` saves the settings that you give, and \`scale\` saves the size. They survive \`down\` and power loss. Removing a key from the file
 does not forget it: \`--unset mem,cpus\` forgets single settings, and \`--reset\` forgets all. Every switch has a negative form, such as
 \`--no-tls\`. On a running cluster, \`apply\` changes the settings that it has as options; the others need \`down\` first.
-\`run\` keeps only the size and [applied values](existing-cluster.md#change-settings).
+\`run\` keeps only the size and [applied values](../operations/existing-cluster.md#change-settings).
 
-See [regent.yaml](regent.yaml) for an example, and [${schemaFile}](${schemaFile}) for the JSON Schema.
+See [regent.yaml](../regent.yaml) for an example, and [${schemaFile}](../${schemaFile}) for the JSON Schema.
 
 ## Values
 
@@ -68,7 +68,7 @@ A named pipe needs a writer within ${configLimits.pipeWriterMs / 1000} seconds.
 ## Reference
 
 The key \`base-url\` is also the option \`--base-url\` and the variable \`${environmentName('base-url')}\`, and so on. A key for
-[cluster.yaml](deployment.md) only has neither.
+[cluster.yaml](../operations/deployment.md) only has neither.
 
 ${lines.join('\n')}
 `;

@@ -1,5 +1,5 @@
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
-import { basename, join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import type { Options } from '../config/options.ts';
 import { tryRead } from '../util/files.ts';
 import { printResult, type Output } from '../util/output.ts';
@@ -27,8 +27,8 @@ export function generate(command: string, generated: GeneratedFiles, { check }: 
     if (differing.length > 0 && !output.quiet) output.err(`Run: ./regent ${command}\n`);
     return differing.length === 0 ? 0 : 1;
   }
-  mkdirSync(folder, { recursive: true });
   for (const name of differing) {
+    mkdirSync(dirname(join(folder, name)), { recursive: true });
     const content = files.get(name);
     if (content == null) rmSync(join(folder, name));
     else writeFileSync(join(folder, name), content);

@@ -32,8 +32,8 @@ export interface EtcdStart {
   readonly heartbeatMs: number;
   readonly electionMs: number;
   /**
-   * Whether etcd syncs each write to disk. Without it, a Raft vote can be lost, but only if the host crashes. docs/design-notes.md explains
-   * why that is safe.
+   * Whether etcd syncs each write to disk. Without it, a Raft vote can be lost, but only if the host crashes.
+   * docs/internals/design-notes.md explains why that is safe.
    */
   readonly fsync: boolean;
   readonly limits: EtcdLimits;

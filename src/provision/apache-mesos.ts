@@ -1,6 +1,6 @@
 /**
- * How an agent of Apache Mesos or clusterd runs the node image on a CNI network. docs/existing-cluster.md#configure-your-own-agents
- * explains the flags.
+ * How an agent of Apache Mesos or clusterd runs the node image on a CNI network.
+ * docs/operations/existing-cluster.md#configure-your-own-agents explains the flags.
  */
 import { existsSync } from 'node:fs';
 

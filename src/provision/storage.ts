@@ -46,7 +46,7 @@ export const cacheSeconds = 600;
 /**
  * Returns the options that enable caching in a volume's only client. Every change passes through its kernel, which updates the cache before
  * the call returns. With a second client, these options cause stale reads. So does GlusterFS' md-cache with invalidation: see
- * docs/design-notes.md.
+ * docs/internals/design-notes.md.
  */
 export const cachedMountOptions = (replicas: number, seconds = cacheSeconds): readonly string[] => [
   '--auto-invalidation=yes',

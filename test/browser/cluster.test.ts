@@ -1,6 +1,6 @@
 /**
- * JupyterLab and the inspector on a real cluster, which the commands of docs/tutorial.md start and remove. `REGENT_PICTURES=1` saves the
- * tutorial's screenshots and the README's animation.
+ * JupyterLab and the inspector on a real cluster, which the commands of docs/guides/tutorial.md start and remove. `REGENT_PICTURES=1` saves
+ * the tutorial's screenshots and the README's animation.
  */
 import assert from 'node:assert/strict';
 import { existsSync } from 'node:fs';

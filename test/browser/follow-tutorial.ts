@@ -16,11 +16,11 @@ import {
 } from './tutorial-steps.ts';
 import { Visitor } from './visitor.ts';
 
-const tutorial = readFileSync(join(import.meta.dirname, '../../docs/tutorial.md'), 'utf8');
+const tutorial = readFileSync(join(import.meta.dirname, '../../docs/guides/tutorial.md'), 'utf8');
 export const commands: readonly string[] = tutorial.match(/(?<=^ {4})\.\/regent .+/gm) ?? [];
 
 /**
- * Follows docs/tutorial.md between its `up` and its `down`, and asserts what the page promises.
+ * Follows docs/guides/tutorial.md between its `up` and its `down`, and asserts what the page promises.
  * @param run runs one of the page's commands, and resolves to its output
  */
 export async function followTutorial(

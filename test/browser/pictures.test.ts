@@ -95,7 +95,7 @@ test('a leader kill can be read from both statecharts, and a container has one l
 });
 
 test('the documentation shows every screenshot that is kept', () => {
-  const shown = readFileSync(join(root, 'docs/inspector.md'), 'utf8').match(/inspector-[\w-]+\.png/g) ?? [];
+  const shown = readFileSync(join(root, 'docs/guides/inspector.md'), 'utf8').match(/inspector-[\w-]+\.png/g) ?? [];
   assert.deepEqual(
     readdirSync(images)
       .filter((file) => file.startsWith('inspector-'))

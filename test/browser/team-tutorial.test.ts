@@ -1,6 +1,6 @@
 /**
- * Follows docs/team-tutorial.md on a real cluster, in Chromium without internet access. It runs the page's `./regent` commands, but uses a
- * temporary PostgreSQL instead of the host's service. `REGENT_PICTURES=1` saves the screenshots.
+ * Follows docs/guides/team-tutorial.md on a real cluster, in Chromium without internet access. It runs the page's `./regent` commands, but
+ * uses a temporary PostgreSQL instead of the host's service. `REGENT_PICTURES=1` saves the screenshots.
  */
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
@@ -15,7 +15,7 @@ import { startReceivers, type Receivers } from '../support/receivers.ts';
 import { capture, expectVerb, runAsReader, screenshot } from './tutorial-steps.ts';
 
 const root = join(import.meta.dirname, '../..');
-const tutorial = readFileSync(join(root, 'docs/team-tutorial.md'), 'utf8');
+const tutorial = readFileSync(join(root, 'docs/guides/team-tutorial.md'), 'utf8');
 const commands = [...(tutorial.match(/(?<=^ {4})\.\/regent .+/gm) ?? [])];
 const name = clusterName('tt');
 const databasePort = await freePort();

@@ -20,11 +20,11 @@ export function temporaryFolder(): string {
 /** The command that starts the machine's own npm, or the pinned one if it has none. Arguments for `env`. */
 const machineNpm = (): readonly string[] => [`PATH=${process.env['PATH']}:${join(installationRoot, 'node_modules/node/bin')}`, 'npm'];
 
-/** The options of the line in docs/installation.md that installs from this source. */
+/** The options of the line in docs/operations/installation.md that installs from this source. */
 function documentedOptions(source: Source): readonly string[] {
   const line = source === 'git' ? /sudo npm (install .*) git\+file:/ : /sudo npm (install .*) \S+\.tgz/;
-  const options = line.exec(readFileSync(join(installationRoot, 'docs/installation.md'), 'utf8'))?.[1];
-  return options?.split(' ') ?? assert.fail(`docs/installation.md has no line that installs from a ${source}`);
+  const options = line.exec(readFileSync(join(installationRoot, 'docs/operations/installation.md'), 'utf8'))?.[1];
+  return options?.split(' ') ?? assert.fail(`docs/operations/installation.md has no line that installs from a ${source}`);
 }
 
 /** Installs with the machine's npm. Returns the prefix, whose name contains a space. */

@@ -43,7 +43,7 @@ const maxFileBytes = 1024 ** 2;
 export const hostOf = ({ hostname }: URL): string => hostname.replaceAll(/[[\]]/g, '');
 export const isLocalHost = (host: string): boolean => ['localhost', '127.0.0.1', '::1'].includes(host);
 
-function refuse(problem: string, next = 'docs/notifications.md describes the file.'): never {
+function refuse(problem: string, next = 'docs/operations/notifications.md describes the file.'): never {
   throw new UsageError(`notify: ${problem}`, { next });
 }
 

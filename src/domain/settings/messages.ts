@@ -42,7 +42,7 @@ export function suggestSetting(unknown: string, flags: readonly string[]): strin
       ({ name, distance }) => distance <= (name.length > 4 ? 2 : 1) || typed.startsWith(name) || (typed.length > 2 && name.includes(typed)),
     )
     .sort((one, other) => one.distance - other.distance);
-  return closest === undefined ? 'See docs/settings.md or --help for the settings.' : `Did you mean "${closest.flag}"?`;
+  return closest === undefined ? 'See docs/reference/settings.md or --help for the settings.' : `Did you mean "${closest.flag}"?`;
 }
 
 /** Levenshtein distance. */

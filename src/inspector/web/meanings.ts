@@ -1,4 +1,4 @@
-/** Definitions of terms that a newcomer may not know. They follow docs/glossary.md. */
+/** Definitions of terms that a newcomer may not know. They follow docs/reference/glossary.md. */
 export const meanings: Readonly<Record<string, string>> = {
   term: 'Term: the number of a period with at most one etcd leader. Each election starts a new one.',
   epoch: 'Epoch: the version of the route to Jupyter. It increases with every change.',

@@ -1,4 +1,4 @@
-/** The guarantees of docs/security.md that depend on the flags of Mesos agents which Regent does not start. */
+/** The guarantees of docs/reference/security.md that depend on the flags of Mesos agents which Regent does not start. */
 import { localAddresses } from '../../adapters/local-addresses.ts';
 import { readMesosAccess } from '../../adapters/mesos/access.ts';
 import { agentsOf } from '../../adapters/mesos/operator.ts';

@@ -1,6 +1,6 @@
 /**
  * Prepares a local cluster for an external Mesos: the image archive for its containerizer, self-contained CNI plugin wrappers, and the
- * agents' command lines. docs/existing-cluster.md#configure-your-own-agents explains the flags.
+ * agents' command lines. docs/operations/existing-cluster.md#configure-your-own-agents explains the flags.
  */
 import { existsSync, mkdirSync, readdirSync, rmSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';

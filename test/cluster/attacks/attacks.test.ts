@@ -1,4 +1,4 @@
-/** The guarantees of docs/security.md, on one local cluster. Select a topic with --test-name-pattern. */
+/** The guarantees of docs/reference/security.md, on one local cluster. Select a topic with --test-name-pattern. */
 import { after, describe } from 'node:test';
 import { dataFolderAttacks } from '../rig/operations/data-folders.ts';
 import { removeCluster, topic } from '../rig/test-cluster.ts';

@@ -17,7 +17,7 @@ interface World {
 }
 
 export function sshCases(current: () => World): void {
-  test('git clones and pushes over SSH, with the steps of docs/ssh.md', async () => {
+  test('git clones and pushes over SSH, with the steps of docs/guides/ssh.md', async () => {
     const { gitServer, login, cell, setEgress } = current();
     await setEgress('git.test:22');
     gitServer.authorize(await login(`echo | ssh-keygen -q -N '' >/dev/null; cat ~/.ssh/id_ed25519.pub`));

@@ -1,6 +1,6 @@
 /**
- * Intended differences between the embedded and the recorded Mesos, as explained in docs/stand-ins.md#embedded-mesos. They are removed from
- * both sides before the comparison.
+ * Intended differences between the embedded and the recorded Mesos, as explained in docs/internals/stand-ins.md#embedded-mesos. They are
+ * removed from both sides before the comparison.
  */
 import type { Message } from '../../../src/protocols/mesos/codec.ts';
 import type { Facts } from './comparison.ts';

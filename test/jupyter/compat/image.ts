@@ -26,7 +26,7 @@ export async function provideImage(name: string, packages: NotebookPackages): Pr
   return (await buildImage(cache, (line) => process.stderr.write(`${name}: ${line}\n`), packages)).path;
 }
 
-/** Returns the archive of the image with the tools of docs/packages.md#tested-extensions-and-tools. */
+/** Returns the archive of the image with the tools of docs/guides/packages.md#tested-extensions-and-tools. */
 export function provideCompatImage(): Promise<string> {
   // If one requirement has a hash, pip needs one for every dependency, including those that the base has.
   const locks = baseLocks('full').filter((lock) => !lock.endsWith('-build.txt'));

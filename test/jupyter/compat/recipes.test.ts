@@ -1,5 +1,5 @@
 /**
- * Follows docs/packages.md#recipes and docs/dashboards.md.
+ * Follows docs/guides/packages.md#recipes and docs/guides/dashboards.md.
  * It builds one image with their packages, and runs their code behind a gateway.
  * `REGENT_PICTURES=1` saves the manual's screenshot.
  */
@@ -24,7 +24,7 @@ import { provideImage } from './image.ts';
 import { chooseExport } from './tool.ts';
 
 const read = (page: string): string => readFileSync(join(import.meta.dirname, '../../..', page), 'utf8');
-const manual = capture(/^## Recipes\n([^]+?)^## /m, read('docs/packages.md')) + read('docs/dashboards.md');
+const manual = capture(/^## Recipes\n([^]+?)^## /m, read('docs/guides/packages.md')) + read('docs/guides/dashboards.md');
 const section = (title: string): string => manual.split(/^#+ /m).find((text) => text.startsWith(`${title}\n`)) ?? assert.fail(title);
 const codeOf = (title: string): string => capture(/^```\w+\n([^]+?)^```/m, section(title));
 const namesIn = (pattern: RegExp): string[] => [...manual.matchAll(pattern)].flatMap(([, names = '']) => names.split(/[ ,]/));

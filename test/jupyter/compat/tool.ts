@@ -5,7 +5,7 @@ import type { World } from './world.ts';
 /** Uses a tool and checks the result. Round 1 is before the failover, and round 2 after it, in the same page. */
 export type Use = (round: 1 | 2) => Promise<void>;
 
-/** A row of docs/packages.md#tested-extensions-and-tools. */
+/** A row of docs/guides/packages.md#tested-extensions-and-tools. */
 export interface Tool {
   readonly name: string;
   /** What a user installs. The first is the package whose version the table gives. */

@@ -1,5 +1,5 @@
 /**
- * Popular extensions and tools do their main job, before and after a failover. docs/packages.md#tested-extensions-and-tools has the
+ * Popular extensions and tools do their main job, before and after a failover. docs/guides/packages.md#tested-extensions-and-tools has the
  * resulting table.
  */
 import assert from 'node:assert/strict';

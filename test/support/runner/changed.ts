@@ -25,7 +25,7 @@ const readers: readonly { readonly source: RegExp; readonly tests: RegExp }[] = 
   { source: /^(test|\.ci)\//, tests: /^test\/unit\/support\// },
   { source: /\.(py|sh|toml)$|^image\/|^src\/cli\/program/, tests: /^test\/scripts\// },
   { source: /^(packages|test\/fixtures)\//, tests: /^test\/package\/|inspector-package/ },
-  { source: /^docs\/tutorial\.md$/, tests: /^test\/browser\/cluster/ },
+  { source: /^docs\/guides\/tutorial\.md$/, tests: /^test\/browser\/cluster/ },
 ];
 
 const references = new Map<string, readonly string[]>();

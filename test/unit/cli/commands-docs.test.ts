@@ -6,6 +6,6 @@ import { renderCommands } from '../../../tools/commands-docs.ts';
 import { makeProgram } from '../../../src/cli/main.ts';
 import { installationRoot } from '../../../src/util/installation.ts';
 
-test('docs/commands.md matches the command definitions (./regent settings writes it)', () => {
-  assert.equal(readFileSync(join(installationRoot, 'docs/commands.md'), 'utf8'), renderCommands(makeProgram(() => undefined)));
+test('docs/reference/commands.md matches the command definitions (./regent settings writes it)', () => {
+  assert.equal(readFileSync(join(installationRoot, 'docs/reference/commands.md'), 'utf8'), renderCommands(makeProgram(() => undefined)));
 });

@@ -20,7 +20,7 @@ describe('the settings documentation', () => {
 
   test('lists every setting', () => {
     for (const { flag, commands } of settingSpecs) {
-      const row = new RegExp(`^\\| \`${flag}\` \\| (.*?) \\|`, 'm').exec(file('settings.md')) ?? assert.fail(flag);
+      const row = new RegExp(`^\\| \`${flag}\` \\| (.*?) \\|`, 'm').exec(file('reference/settings.md')) ?? assert.fail(flag);
       assert.equal(row[1] === 'cluster.yaml only', commands.includes('deploy'), flag);
     }
   });

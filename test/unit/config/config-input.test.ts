@@ -357,7 +357,7 @@ describe('a file', () => {
     };
     for (const [key, flag] of Object.entries(meant))
       assertRefused(() => fromFile(`${key}: 512`), new RegExp(`line 1: unknown key "${key}"\n  Did you mean "${flag}"\\?\n$`));
-    for (const key of ['zebra', '__proto__']) assertRefused(() => fromFile(`${key}: 1`), /\n {2}See docs\/settings.md/);
+    for (const key of ['zebra', '__proto__']) assertRefused(() => fromFile(`${key}: 1`), /\n {2}See docs\/reference\/settings.md/);
   });
 
   test('with an SSH option that is no setting says where it belongs', () => {

@@ -1,4 +1,7 @@
-/** The table in docs/packages.md#tested-extensions-and-tools states what the compatibility suite tests, with the versions that it tests. */
+/**
+ * The table in docs/guides/packages.md#tested-extensions-and-tools states what the compatibility suite tests, with the versions that it
+ * tests.
+ */
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -18,7 +21,7 @@ const inImage = versionsIn(baseLocks('full'));
 const added = versionsIn([join(root, 'test/jupyter/compat/requirements.txt')]);
 
 test("the table has a row for each tool of the suite, with the lock's version", () => {
-  const table = /^\| Tool \| Version .*\n.*\n((?:\|.*\n)+)/m.exec(readFileSync(join(root, 'docs/packages.md'), 'utf8'))?.[1] ?? '';
+  const table = /^\| Tool \| Version .*\n.*\n((?:\|.*\n)+)/m.exec(readFileSync(join(root, 'docs/guides/packages.md'), 'utf8'))?.[1] ?? '';
   const rows = table.trim().split('\n');
   assert.deepEqual(
     rows.map((row) => row.slice(2).split(' | ').slice(0, 4)),

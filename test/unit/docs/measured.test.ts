@@ -22,7 +22,7 @@ test('each results table has a benchmark, and its rows have as many columns as i
   }
 });
 
-const performancePage = readFileSync(join(root, 'docs/performance.md'), 'utf8');
+const performancePage = readFileSync(join(root, 'docs/reference/performance.md'), 'utf8');
 const cellsIn = (row: string): readonly string[] => row.slice(2, -2).split(' | ');
 const tables = new Map(
   [...performancePage.matchAll(marker)].map(([, name = '', table = '']) => [name, table.trimEnd().split('\n').map(cellsIn)]),

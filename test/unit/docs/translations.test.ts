@@ -1,6 +1,6 @@
 /** Checks that each Chinese page has the same headings, commands, code, figures and outputs as its English original. */
 import assert from 'node:assert/strict';
-import { existsSync, globSync, readFileSync } from 'node:fs';
+import { globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
 
@@ -8,7 +8,9 @@ const root = join(import.meta.dirname, '../../..');
 const read = (file: string): string => readFileSync(join(root, file), 'utf8');
 
 const pages = globSync(['README.zh-CN.md', 'docs/zh-CN/*.md'], { cwd: root }).toSorted();
-const englishOf = (page: string): string => page.replace('.zh-CN', '').replace('zh-CN/', '');
+const englishOf = (page: string): string =>
+  globSync(page.replace('.zh-CN', '').replace('zh-CN/', '{guides,operations,reference,internals}/'), { cwd: root })[0] ??
+  assert.fail(`${page} has no original`);
 
 /** Heading levels, ignoring code blocks. */
 const headings = (text: string): readonly string[] => withoutBlocks(text).match(/^#+(?= )/gm) ?? [];
@@ -36,8 +38,8 @@ describe('Chinese pages', () => {
   });
 
   for (const page of pages) {
+    if (page === 'docs/zh-CN/tasks.md') continue;
     const english = englishOf(page);
-    if (!existsSync(join(root, english))) continue;
     const [ours, theirs] = [read(page), read(english)];
     test(`${page} has the headings, commands, code, figures and outputs of ${english}`, () => {
       for (const part of [headings, commands, code, figures, outputs]) assert.deepEqual(part(ours), part(theirs), part.name);

@@ -75,9 +75,11 @@ test('regent inspect --programs watches programs that connect to the address tha
   assert.equal(await stop(child), 0);
 });
 
-test('the example program in docs/inspector.md appears in the inspector', async () => {
+test('the example program in docs/guides/inspector.md appears in the inspector', async () => {
   const root = resolve(import.meta.dirname, '../../..');
-  const programs = [...readFileSync(join(root, 'docs/inspector.md'), 'utf8').matchAll(/```ts\n([^]*?)```/g)].map(([, text = '']) => text);
+  const programs = [...readFileSync(join(root, 'docs/guides/inspector.md'), 'utf8').matchAll(/```ts\n([^]*?)```/g)].map(
+    ([, text = '']) => text,
+  );
   assert.equal(programs.length, 1);
   const { child, urls } = await inspect('--programs');
   const viewer = await openViewer(feedUrl(urls.url), bearer(urls.url));

@@ -36,5 +36,5 @@ for (const name of ['demo', 'test'])
     });
     assert.equal(stderr, `regent: Node ${major} or later is required, but this is Node ${version}.\n`);
     assert.equal(status, 3);
-    assert.ok(read('docs/installation.md').includes(`Node ${major} or later`));
+    assert.ok(read('docs/operations/installation.md').includes(`Node ${major} or later`));
   });

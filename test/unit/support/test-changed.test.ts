@@ -36,8 +36,8 @@ test('a test helper selects its users, a recording its suite, and a page no clus
   assert.deepEqual(withClusters(helper), ['test/servers/hosts/deploy-upgrade.test.ts', 'test/servers/journey/servers.test.ts']);
   assert.deepEqual(affectedBy([helper]).steps, ['servers']);
   assert.ok(affectedBy(['test/contract/recordings/calico/10-add/step.json']).files.includes('test/contract/cni.test.ts'));
-  assert.ok(affectedBy(['docs/backup.md']).files.includes('test/unit/docs/links.test.ts'));
-  assert.deepEqual(withClusters('docs/backup.md'), []);
+  assert.ok(affectedBy(['docs/operations/backup.md']).files.includes('test/unit/docs/links.test.ts'));
+  assert.deepEqual(withClusters('docs/operations/backup.md'), []);
 });
 
 test("the diff has committed, deleted and untracked files, and only an edit changes the tree's hash", () => {

@@ -16,7 +16,7 @@ from regent_jupyter.server import export
 
 type Export = Callable[[str, str], Awaitable[HTTPResponse]]
 
-RECIPES = (Path(__file__).parents[4] / "docs/packages.md").read_text()
+RECIPES = (Path(__file__).parents[4] / "docs/guides/packages.md").read_text()
 [PDF_COMMAND] = re.findall(r"\./regent apply --debian-packages pandoc\S+", RECIPES)
 
 

@@ -72,5 +72,5 @@ function shareCacheAdvice({ name, shareCache }: LocalCluster): readonly string[]
 function egressModeAdvice({ name, egressMode }: LocalCluster): readonly string[] {
   if (egressMode === 'routed') return [];
   const restart = `${hint('down', name)} and ${hint('up --egress-mode routed', name)}`;
-  return [`egress stays proxy-only. For databases and other TCP clients, read docs/egress.md, then run ${restart}.`];
+  return [`egress stays proxy-only. For databases and other TCP clients, read docs/guides/egress.md, then run ${restart}.`];
 }

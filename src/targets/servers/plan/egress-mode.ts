@@ -18,5 +18,7 @@ export function egressModeFor(
 /** Returns the note for `upgrade`, unless the operator has already chosen. */
 export function egressModeAdvice(deployment: Pick<Deployment, 'egressMode' | 'values'>): readonly string[] {
   if (deployment.egressMode !== undefined || 'egress-mode' in deployment.values || !canRoute(settingsOf(deployment))) return [];
-  return ['egress stays proxy-only. For databases and other TCP clients, read docs/egress.md, set `egress-mode: routed` and deploy.'];
+  return [
+    'egress stays proxy-only. For databases and other TCP clients, read docs/guides/egress.md, set `egress-mode: routed` and deploy.',
+  ];
 }

@@ -18,5 +18,5 @@ export function shareCacheFor(
 /** For `upgrade`, unless the operator has already chosen. */
 export function shareCacheAdvice(deployment: Pick<Deployment, 'shareCache' | 'values'>): readonly string[] {
   if (deployment.shareCache !== undefined || 'share-cache' in deployment.values || !usesGluster(deployment)) return [];
-  return ['share-cache stays off. For faster git and Jupyter, read Cache in docs/storage.md, set `share-cache: 1s` and deploy.'];
+  return ['share-cache stays off. For faster git and Jupyter, read Cache in docs/reference/storage.md, set `share-cache: 1s` and deploy.'];
 }

@@ -154,7 +154,12 @@ function requireSuitableData(file: ClusterFile): void {
   const { settings, values } = file;
   if (settings.data === undefined) return;
   if (settings.mesos !== undefined)
-    refuse(file, 'data', "cannot be combined with mesos, because Regent does not manage a site's agents", 'See docs/data-folders.md.');
+    refuse(
+      file,
+      'data',
+      "cannot be combined with mesos, because Regent does not manage a site's agents",
+      'See docs/guides/data-folders.md.',
+    );
   const named = settingSpecs.flatMap(({ flag, isPath }) => (flag === 'image' || isPath !== undefined ? (values[flag] ?? []) : []));
   for (const folder of settings.data.map(dataPathOf)) {
     if (/^\/(home\/[^/]+)?$/.test(folder) || systemFolder.test(folder) || collides(folder))

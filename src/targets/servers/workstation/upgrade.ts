@@ -48,5 +48,5 @@ function toUpgrade({ fleet: { record }, target, stages }: Plan, steps: readonly 
  */
 function remountAdvice(before: Deployment): readonly string[] {
   if (!usesGluster(before) || !/^0\.[345]\./.test(before.version)) return [];
-  return ['Each host prevents stale reads only after it has remounted the share. See Stale reads in docs/storage.md.'];
+  return ['Each host prevents stale reads only after it has remounted the share. See Stale reads in docs/reference/storage.md.'];
 }

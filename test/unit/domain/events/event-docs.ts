@@ -1,4 +1,4 @@
-/** Renders docs/events.md from the event catalog. */
+/** Renders docs/reference/events.md from the event catalog. */
 import { catalog, createEvent, eventCodes, type EventCode } from '../../../../src/domain/events/catalog.ts';
 import type { FieldSchema } from '../../../../src/domain/events/define.ts';
 

@@ -27,8 +27,8 @@ test('no event code or field is removed, and new ones are pinned', () => {
   for (const code of eventCodes) assert.match(code, /^[a-z]+\.[a-z_]+$/);
 });
 
-test('docs/events.md matches the catalog', () => {
-  const file = join(root, 'docs/events.md');
+test('docs/reference/events.md matches the catalog', () => {
+  const file = join(root, 'docs/reference/events.md');
   if (isUpdating) writeFileSync(file, renderEventDocs());
   assert.equal(readFileSync(file, 'utf8'), renderEventDocs(), update);
 });

@@ -8,6 +8,6 @@ test("technical terms are detected in the page's text, and each is in the glossa
   assert.equal(explain('demo-0 (slot 1)'), meanings['slot']);
   assert.equal(explain('Epoch'), meanings['epoch']);
   assert.equal(explain('terminal'), undefined);
-  const glossary = readFileSync(new URL('../../../../docs/glossary.md', import.meta.url), 'utf8');
+  const glossary = readFileSync(new URL('../../../../docs/reference/glossary.md', import.meta.url), 'utf8');
   for (const word of Object.keys(meanings)) assert.match(glossary, new RegExp(`^\\| ${word} \\|`, 'm'));
 });

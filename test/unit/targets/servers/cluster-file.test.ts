@@ -19,7 +19,7 @@ function read(text: string): ClusterFile {
 }
 
 test("the manual's example is valid, and its paths start at the file", () => {
-  const page = readFileSync(join(import.meta.dirname, '../../../../docs/deployment.md'), 'utf8');
+  const page = readFileSync(join(import.meta.dirname, '../../../../docs/operations/deployment.md'), 'utf8');
   const { path, settings } = read(/```yaml\n(.*?)```/s.exec(page)?.[1] ?? '');
   assert.equal(settings.mesosPackage, join(path, '../mesos'));
 });

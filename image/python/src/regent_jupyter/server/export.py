@@ -16,7 +16,7 @@ from tornado.web import HTTPError, authenticated
 
 from regent_jupyter.container.hostnames import name_option
 
-# As in docs/packages.md#recipes.
+# As in docs/guides/packages.md#recipes.
 PDF_PACKAGES = "pandoc,texlive-xetex,texlive-fonts-recommended,texlive-plain-generic"
 PANDOC_FORMATS = ("asciidoc", "latex", "rst")
 # The formats that print with a browser, and the module that drives it.
