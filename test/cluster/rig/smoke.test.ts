@@ -21,7 +21,7 @@ topic('a new cluster', [], () => {
     await healthy([containerId]);
     // The first kernel may time out while the replacement starts.
     await jupyter.assertCellRuns();
-    assert.equal(await jupyter.runCell('print(open("kept.txt").read())'), 'saved before the failover\n');
+    assert.equal(await jupyter.runCell('print(open("/shared/notebooks/kept.txt").read())'), 'saved before the failover\n');
   });
 
   test('C1 to C9 hold after the killed leader is replaced', async () => {
