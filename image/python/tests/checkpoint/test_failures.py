@@ -37,7 +37,6 @@ answer, after = 42, [before]
 
 
 @pytest.mark.slow
-@full_run_only
 def test_an_outage_of_the_share_during_a_save_keeps_the_saved_values(node):
     kernel = node.kernel(LOAD, "import os, errno; data = [os.urandom(1 << 20)]")
     kernel.save()
