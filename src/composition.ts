@@ -18,7 +18,6 @@ import {
 } from './actors/etcd.actors.ts';
 import { defineJobActors } from './actors/job.actors.ts';
 import { defineEvacuationActors, defineSendRosterActor, RosterVersions } from './actors/kernel.actors.ts';
-import { defineWatchPressureActor } from './actors/load.actors.ts';
 import {
   defineKillTaskActor,
   defineLaunchActor,
@@ -63,12 +62,10 @@ import { SurvivorChoice } from './actors/survivor-choice.ts';
 import { certificatesMachine } from './machines/certificates.machine.ts';
 import { clusterMachine } from './machines/cluster.machine.ts';
 import { containerMachine } from './machines/container.machine.ts';
-import { stretchedDelays } from './machines/delays.ts';
 import { evacuationMachine } from './machines/evacuation.machine.ts';
 import { gatewayMachine } from './machines/gateway.machine.ts';
 import { jobsMachine } from './machines/jobs.machine.ts';
 import { leaderWatchMachine } from './machines/leader-watch.machine.ts';
-import { loadMachine } from './machines/load.machine.ts';
 import { membershipMachine } from './machines/membership.machine.ts';
 import { mesosSessionMachine, subscribePauseMs } from './machines/mesos-session.machine.ts';
 import { nodeWatchMachine } from './machines/node-watch.machine.ts';
@@ -76,13 +73,12 @@ import { rolloutMachine } from './machines/rollout.machine.ts';
 import { rosterMachine } from './machines/roster.machine.ts';
 import { snapshotsMachine } from './machines/snapshots.machine.ts';
 import { storageMachine } from './machines/storage.machine.ts';
-import type { HostLoad } from './ports/host-load.ts';
 import type { JobStore } from './ports/job-store.ts';
 import type { Ports } from './ports/ports.ts';
 
 export { createDiskGuard, diskCheckEveryMs } from './machines/cluster/disk-guard.ts';
 
-export interface CompositionOptions extends HostLoad {
+export interface CompositionOptions {
   readonly task: TaskTemplate;
   readonly tuning: EtcdTuning;
   readonly jobs: JobStore;
@@ -94,8 +90,6 @@ export interface CompositionOptions extends HostLoad {
   readonly pause: Pause;
   /** Milliseconds since the epoch, on the same clock. */
   readonly now: () => number;
-  /** Whether a daemon whose lease expires during an overload tries to acquire it again, instead of exiting. */
-  readonly mayRegainLease: boolean;
   /** Called when the initial members of a new etcd cluster have their data. */
   readonly onEtcdSeeded?: SeedListener;
 }
@@ -103,23 +97,15 @@ export interface CompositionOptions extends HostLoad {
 /** The cluster's statechart with all of its children, ready for `createActor`. */
 export function composeCluster(ports: Ports, options: CompositionOptions) {
   const { task, tuning, jobs, preferredJobHost, random = () => 1, pause, now, onEtcdSeeded } = options;
-  const { readLoad, slowdown, mayRegainLease } = options;
-  const { stretch } = slowdown;
   const rosterVersions = new RosterVersions(withOrderedWrites(ports.store));
   const earlyFence = new EarlyFence({ ...ports, store: rosterVersions.store }, pause);
   const { store, scheduler, etcd, shell } = fenced(earlyFence.ports);
   const members = listedAfterChanges(etcd);
-  const polled: Ports['etcd'] = { ...etcd, statuses: (nodes, timeoutMs, isEnough) => etcd.statuses(nodes, stretch(timeoutMs), isEnough) };
   const survivor = new SurvivorChoice();
   const origin = new EtcdOrigin(onEtcdSeeded);
   return clusterMachine.provide({
-    delays: stretchedDelays(clusterMachine, stretch, ['publishNamesMs', 'rebuildMs', 'storeMs']),
     actors: {
-      ...defineDaemonLeaseActors(store, () => mayRegainLease && slowdown.factor > 1),
-      load: loadMachine.provide({
-        actors: { watchPressure: defineWatchPressureActor(readLoad, pause) },
-        actions: { stretchTimeouts: (_, factor) => void (slowdown.factor = factor) },
-      }),
+      ...defineDaemonLeaseActors(store),
       guardRoute: defineGuardRouteActor(earlyFence),
       loadCluster: defineLoadClusterActor(store),
       saveFrameworkId: defineSaveFrameworkIdActor(store),
@@ -128,11 +114,10 @@ export function composeCluster(ports: Ports, options: CompositionOptions) {
       tearDown: defineTearDownActor(scheduler, store),
       saveOrders: defineSaveOrdersActor(store),
       certificates: certificatesMachine.provide({ actors: { renewCertificates: defineRenewCertificatesActor(shell, store) } }),
-      rebuildEtcd: defineRebuildActor(polled, shell, survivor),
-      recoverEtcd: defineRecoverActor(polled, shell, survivor),
+      rebuildEtcd: defineRebuildActor(etcd, shell, survivor),
+      recoverEtcd: defineRecoverActor(etcd, shell, survivor),
       handOver: defineHandOverActor(etcd),
       container: containerMachine.provide({
-        delays: stretchedDelays(containerMachine, stretch, ['provisionMs', 'retryMs', 'startEtcdMs', 'storeMs']),
         actors: {
           recordIntent: defineRecordIntentActor(store),
           launch: defineLaunchActor(scheduler, task),
@@ -140,7 +125,6 @@ export function composeCluster(ports: Ports, options: CompositionOptions) {
           provision: defineProvisionActor(shell),
           startEtcd: defineStartEtcdActor(shell, task, tuning, origin),
           nodeWatch: nodeWatchMachine.provide({
-            delays: stretchedDelays(nodeWatchMachine, stretch, ['healthCheckRetryMs', 'healthCheckTimeoutMs']),
             actors: { followReports: defineFollowReportsActor(shell), tend: defineHealthCheckActor(shell) },
           }),
           cleanUp: defineCleanUpActor(shell, etcd, store),
@@ -148,20 +132,15 @@ export function composeCluster(ports: Ports, options: CompositionOptions) {
       }),
       mesosSession: mesosSessionMachine.provide({
         actors: { subscription: defineSubscriptionActor(scheduler) },
-        delays: {
-          ...stretchedDelays(mesosSessionMachine, stretch, ['subscribeMs']),
-          backoff: ({ context }) => subscribePauseMs(context.failures, random()),
-        },
+        delays: { backoff: ({ context }) => subscribePauseMs(context.failures, random()) },
       }),
       leaderWatch: leaderWatchMachine.provide({
-        delays: stretchedDelays(leaderWatchMachine, stretch, ['electingPollMs', 'electingReadMs', 'settledPollMs', 'settledReadMs']),
         actors: {
-          readStatuses: defineReadStatusesActor(toleratingSlowFollowers(polled), (ms, signal) => pause(stretch(ms), signal)),
+          readStatuses: defineReadStatusesActor(toleratingSlowFollowers(etcd), pause),
           callElection: defineCallElectionActor(etcd),
         },
       }),
       membership: membershipMachine.provide({
-        delays: stretchedDelays(membershipMachine, stretch, ['membershipCallMs', 'membershipWaitMs']),
         actors: {
           listMembers: defineListMembersActor(members),
           addLearner: defineAddLearnerActor(members),
@@ -170,15 +149,6 @@ export function composeCluster(ports: Ports, options: CompositionOptions) {
         },
       }),
       gateway: gatewayMachine.provide({
-        delays: stretchedDelays(gatewayMachine, stretch, [
-          'grantLeaseMs',
-          'jupyterProbeEveryMs',
-          'jupyterProbeMs',
-          'retryMs',
-          'startJupyterMs',
-          'stopJupyterMs',
-          'storeMs',
-        ]),
         actors: {
           closeRoute: defineCloseRouteActor(store),
           openRoute: defineOpenRouteActor(store),
@@ -195,19 +165,10 @@ export function composeCluster(ports: Ports, options: CompositionOptions) {
         },
       }),
       roster: rosterMachine.provide({ actors: { sendRoster: defineSendRosterActor(shell, rosterVersions) } }),
-      jobs: jobsMachine.provide({
-        delays: stretchedDelays(jobsMachine, stretch, ['jobStepMs']),
-        actors: defineJobActors(jobs, store, pause, preferredJobHost),
-      }),
+      jobs: jobsMachine.provide({ actors: defineJobActors(jobs, store, pause, preferredJobHost) }),
       evacuation: evacuationMachine.provide({ actors: defineEvacuationActors(shell) }),
-      rollout: rolloutMachine.provide({
-        delays: stretchedDelays(rolloutMachine, stretch, ['retryMs', 'rolloutBlockedMs', 'rolloutCheckMs', 'rolloutStepMs']),
-        actors: defineRolloutActors(store, shell),
-      }),
-      storage: storageMachine.provide({
-        delays: stretchedDelays(storageMachine, stretch, ['storageProbeEveryMs', 'storageProbeMs']),
-        actors: { probeStorage: defineProbeStorageActor(shell) },
-      }),
+      rollout: rolloutMachine.provide({ actors: defineRolloutActors(store, shell) }),
+      storage: storageMachine.provide({ actors: { probeStorage: defineProbeStorageActor(shell) } }),
       snapshots: snapshotsMachine.provide({
         actors: {
           listSnapshots: defineListSnapshotsActor(shell, now),

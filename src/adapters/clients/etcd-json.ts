@@ -151,15 +151,10 @@ const toKeyValue = (raw: RawKeyValue): KeyValue => ({
 /**
  * Creates a client for etcd's JSON gateway.
  * @param servers tried in turn if one does not respond, also for watches
- * @param timeoutMs timeout of a call at one endpoint, before `stretch` is applied
+ * @param timeoutMs timeout of a call at one endpoint
  * @param checkWatchMs interval of the check that a watch has missed nothing
  */
-export function createEtcdJsonClient(
-  servers: EtcdServers,
-  timeoutMs = 5_000,
-  checkWatchMs = 5_000,
-  stretch = (ms: number): number => ms,
-): EtcdJsonClient {
+export function createEtcdJsonClient(servers: EtcdServers, timeoutMs = 5_000, checkWatchMs = 5_000): EtcdJsonClient {
   const endpoints = endpointsOf(servers);
   const members = new EtcdEndpoints(endpoints, requesterOf(accessOf(servers)));
 
@@ -168,7 +163,7 @@ export function createEtcdJsonClient(
   let headers: OutgoingHttpHeaders = {};
   let loggedIn: Promise<void> | null = null;
   const logInOnce = (endpoint: string, file: string): Promise<void> =>
-    (loggedIn ??= logIn(members.requester(endpoint), endpoint, file, stretch(timeoutMs)).then(
+    (loggedIn ??= logIn(members.requester(endpoint), endpoint, file, timeoutMs).then(
       (authorization) => void (headers = authorization),
       (error: unknown) => {
         loggedIn = null;
@@ -178,15 +173,15 @@ export function createEtcdJsonClient(
 
   async function callMember(endpoint: string, path: string, body: unknown): Promise<Record<string, unknown>> {
     const send = members.requester(endpoint);
-    if (login === undefined) return post(send, endpoint, path, body, stretch(timeoutMs));
+    if (login === undefined) return post(send, endpoint, path, body, timeoutMs);
     await logInOnce(endpoint, login);
     try {
-      return await post(send, endpoint, path, body, stretch(timeoutMs), headers);
+      return await post(send, endpoint, path, body, timeoutMs, headers);
     } catch (error) {
       if (!(error instanceof EtcdError) || !needsNewToken.test(error.refusal ?? '')) throw error;
       loggedIn = null;
       await logInOnce(endpoint, login);
-      return post(send, endpoint, path, body, stretch(timeoutMs), headers);
+      return post(send, endpoint, path, body, timeoutMs, headers);
     }
   }
 

@@ -4,7 +4,6 @@ import { connect as connectSocket, type Socket } from 'node:net';
 import { StringDecoder } from 'node:string_decoder';
 import { Client, type ClientChannel } from 'ssh2';
 import { RegentError, errorMessageOf } from '../../domain/errors.ts';
-import { unstretched, type Stretch } from '../../domain/monitoring/host-load.ts';
 import { createLines } from '../lines.ts';
 
 export interface SshResult {
@@ -21,8 +20,6 @@ export interface SshOptions {
   readonly privateKeys: readonly string[];
   /** The expected host key. `null` accepts any key, which the caller then pins. */
   readonly fingerprint: string | null;
-  /** Applies to the handshake's timeout. */
-  readonly stretch?: Stretch;
 }
 
 export interface SshConnection {
@@ -117,7 +114,7 @@ export function connect(options: SshOptions): Promise<SshConnection> {
       sock: openSocket(options),
       username: options.username,
       authHandler: options.privateKeys.map((key) => ({ type: 'publickey', username: options.username, key })),
-      readyTimeout: (options.stretch ?? unstretched)(4_000),
+      readyTimeout: 4_000,
       // An unreachable peer is detected after 3 × 2 s.
       keepaliveInterval: 2_000,
       keepaliveCountMax: 3,

@@ -9,12 +9,6 @@ import type { Service } from './services.ts';
 import { daemonNames } from './settings.ts';
 import { upgradeRecordFile } from './upgrade/record.ts';
 
-/**
- * The gateway and the daemons must renew leases, so they precede the other services. Niceness counts only within the services' cgroup, and
- * takes nothing from the host's programs.
- */
-const withNiceness = (niceness: number): readonly string[] => [`renice --priority ${niceness} --pid $$ >/dev/null 2>&1 || true`];
-
 export function clusterServices(runtime: Runtime, cluster: Gateway & Partial<Pick<Settings, 'inspect' | 'standbys'>>): readonly Service[] {
   const { name, standbys = 0, inspect = 'off' } = cluster;
   const { run } = clusterPaths(name);
@@ -22,11 +16,7 @@ export function clusterServices(runtime: Runtime, cluster: Gateway & Partial<Pic
   const relay = { listen: inspect, socket: inspectorPath(join(run, 'daemon.sock')) };
   const { command, env } = gatewayProgram(runtime, { ...cluster, ...(standbys > 0 && parseInspect(inspect) !== null && { relay }) });
   return [
-    { name: 'gateway', before: withNiceness(-10), command, env: { ...env, GATEWAY_HANDOVER_FILE: upgradeRecordFile(name) } },
-    ...daemonNames(standbys).map((daemon) => ({
-      name: daemon,
-      before: withNiceness(-5),
-      ...daemonProgram(runtime, join(run, 'regent.yaml')),
-    })),
+    { name: 'gateway', command, env: { ...env, GATEWAY_HANDOVER_FILE: upgradeRecordFile(name) } },
+    ...daemonNames(standbys).map((daemon) => ({ name: daemon, ...daemonProgram(runtime, join(run, 'regent.yaml')) })),
   ];
 }

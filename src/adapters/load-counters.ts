@@ -1,9 +1,0 @@
-import type { LoadCounters } from '../domain/monitoring/host-load.ts';
-import { tryRead } from '../util/files.ts';
-
-/** Reads Linux's scheduler statistics of the main thread, and its pressure stall information. A counter that the kernel lacks stays 0. */
-export function readLoadCounters(): LoadCounters {
-  const [runNs = 0, waitNs = 0] = tryRead('/proc/self/schedstat')?.split(' ').map(Number) ?? [];
-  const diskUs = Number(/^full .*total=(\d+)/m.exec(tryRead('/proc/pressure/io') ?? '')?.[1] ?? 0);
-  return { atMs: performance.now(), cpuRunMs: runNs / 1e6, cpuWaitMs: waitNs / 1e6, diskWaitMs: diskUs / 1e3 };
-}
