@@ -1,4 +1,4 @@
-# A local cluster in one container. compose.yaml has the options that it needs; see docs/operations/docker-compose.md.
+# A local cluster in one container. compose.yaml has the options that it needs; see docs/operations/installation.md#docker-compose.
 ARG BASE_IMAGE=debian:13-slim
 
 FROM ${BASE_IMAGE} AS source

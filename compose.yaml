@@ -1,4 +1,4 @@
-# `docker compose up` starts a local cluster in one container, and prints its URLs. See docs/operations/docker-compose.md.
+# `docker compose up` starts a local cluster in one container, and prints its URLs. See docs/operations/installation.md#docker-compose.
 name: regent
 
 services:

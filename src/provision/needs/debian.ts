@@ -26,7 +26,7 @@ export function requireInstallable(packages: readonly string[]): void {
   const names = packages.join(' ');
   if (findProgram('apt-get') === undefined)
     throw new MachineError(`this machine has no apt-get; missing: ${names}`, {
-      next: 'Install these by hand, then repeat the command. Or use Docker Compose: see docs/operations/docker-compose.md.',
+      next: 'Install these by hand, then repeat the command. Or use Docker Compose: see docs/operations/installation.md#docker-compose.',
     });
   if (process.getuid?.() !== 0)
     throw new MachineError(`Debian packages are missing and only root can install them: ${names}`, {

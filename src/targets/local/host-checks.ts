@@ -23,7 +23,7 @@ const controlPlaneMib = 1024;
 /** File systems that cannot hold a cluster's state, by their magic number in statfs(2). */
 const unsuitable: Readonly<Record<number, string>> = { 0x794c7630: 'overlayfs', 0x6969: 'NFS', 0x01021994: 'tmpfs' };
 const forwardSwitch = '/proc/sys/net/ipv4/ip_forward';
-const containerAdvice = "A container needs the options in Regent's compose.yaml. See docs/operations/docker-compose.md.";
+const containerAdvice = "A container needs the options in Regent's compose.yaml. See docs/operations/installation.md#docker-compose.";
 const kernelAdvice = (modules: string): string =>
   `Run "modprobe -a ${modules}" as root, outside any container. If that fails, boot your distribution's standard kernel.`;
 

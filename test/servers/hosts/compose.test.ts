@@ -1,4 +1,4 @@
-/** Follows docs/operations/docker-compose.md on a host that has only Docker and Compose. Each test continues from the one before. */
+/** Follows docs/operations/installation.md#docker-compose on a host that has only Docker and Compose. Each test continues from the last. */
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { followTutorial } from '../../browser/follow-tutorial.ts';

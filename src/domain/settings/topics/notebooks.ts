@@ -53,6 +53,6 @@ export function refuseNotebookDir({ notebookDir }: { readonly notebookDir: strin
 export function refuseData({ data }: { readonly data: readonly string[] | undefined }): undefined {
   if (data !== undefined)
     throw new UsageError('data does not apply to `run`, which cannot mount folders on your agents', {
-      next: 'Remove the setting, and mount the folder beside `share` in the storage folder of each agent. See docs/guides/data-folders.md.',
+      next: 'Remove the setting, and mount the folder beside `share` in the storage folder of each agent. See docs/guides/host-folders.md.',
     });
 }

@@ -87,6 +87,6 @@ async function checkFolder(settings: Settings, isNamed: boolean): Promise<Result
   const folder = running?.notebookDir ?? (await chooseNotebookDir(settings, isNamed));
   if (folder === undefined) return null;
   const problems = running === null ? [...nestedMountWarnings(folder.path), ...limitationsOf(folder)] : notebookDirWarnings(running);
-  if (problems.length > 0) return warning(problems.join('; '), 'See docs/guides/notebook-dir.md.');
+  if (problems.length > 0) return warning(problems.join('; '), 'See docs/guides/host-folders.md.');
   return ok(`"${folder.path}"; new files belong to ${folder.uid}:${folder.gid}`);
 }

@@ -66,7 +66,7 @@ function routingChanges({ supplies: hosts, target }: Plan): readonly string[] {
   return hosts.flatMap(({ server, facts: { hasOpenForwarding, addresses } }) => {
     const links = [...new Set(addresses.map(({ device }) => device))].filter((device) => !unaffectedLink.test(device));
     if (!hasOpenForwarding || !routesPool(target.deployment) || links.length < 2) return [];
-    const advice = 'To keep it a router, first see Forwarding in docs/operations/servers.md';
+    const advice = 'To keep it a router, first see docs/operations/deployment.md#forwarding';
     return `warning: ${server.label} stops routing between ${links.join(' and ')}, which cuts a VPN without NAT. ${advice}`;
   });
 }

@@ -158,7 +158,7 @@ function requireSuitableData(file: ClusterFile): void {
       file,
       'data',
       "cannot be combined with mesos, because Regent does not manage a site's agents",
-      'See docs/guides/data-folders.md.',
+      'See docs/guides/host-folders.md#data-folders.',
     );
   const named = settingSpecs.flatMap(({ flag, isPath }) => (flag === 'image' || isPath !== undefined ? (values[flag] ?? []) : []));
   for (const folder of settings.data.map(dataPathOf)) {

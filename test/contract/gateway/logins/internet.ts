@@ -19,7 +19,7 @@ const hosts = ['accounts.google.com', 'login.microsoftonline.com', 'gitlab.com',
 
 /** Returns the settings that the manual gives under a heading. */
 export function recipe(heading: string): SsoSettings {
-  const manual = readFileSync(join(import.meta.dirname, '../../../../docs/operations/single-sign-on.md'), 'utf8');
+  const manual = readFileSync(join(import.meta.dirname, '../../../../docs/operations/logins.md'), 'utf8');
   const text = new RegExp(`# ${heading}\\n.*?yaml\\n([^\`]*)`, 's').exec(manual)?.[1] ?? assert.fail(`no recipe for ${heading}`);
   const values = Object.fromEntries(Object.entries(parse(text)).map(([flag, value]) => [flag, String(value)]));
   return Object.fromEntries(Object.entries(readSettings([{ place: String, values }])).filter(([key]) => key.startsWith('oidc')));

@@ -15,7 +15,7 @@ interface Nginx extends Disposable {
 }
 
 export async function startNginx(world: World, gateway = world.gateway): Promise<Nginx> {
-  const manual = readFileSync(join(import.meta.dirname, '../../../../docs/operations/tls.md'), 'utf8');
+  const manual = readFileSync(join(import.meta.dirname, '../../../../docs/operations/tls-and-keys.md'), 'utf8');
   const location = /```nginx\n(.*?)```/s.exec(manual)?.[1] ?? assert.fail('the manual has no configuration');
   const folder = mkdtempSync(join(world.folder, 'nginx-'));
   const { authority, cert, key } = makeCertificate(folder, 'nginx', ['127.0.0.1']);

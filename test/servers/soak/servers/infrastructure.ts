@@ -137,7 +137,7 @@ export const gatewayFaults: Scenario = {
 /** Runs the configuration from the manual. */
 export const loadBalancer: Scenario = {
   async run({ site, cluster, client }) {
-    const [, config = ''] = /```haproxy\n([^`]+)```/.exec(readFileSync(join(thisCheckout, 'docs/operations/servers.md'), 'utf8')) ?? [];
+    const [, config = ''] = /```haproxy\n([^`]+)```/.exec(readFileSync(join(thisCheckout, 'docs/operations/deployment.md'), 'utf8')) ?? [];
     const { host } = site.server(1);
     await host.sh('apt-get update; apt-get install --yes --no-install-recommends haproxy');
     await host.sh('cat >/etc/haproxy/haproxy.cfg; systemctl restart haproxy', { input: config.replace('bind :443', 'bind :8443') });

@@ -130,7 +130,10 @@ test('the plan warns if a host with a second network stops routing between them'
     return false;
   };
   await site.deploy([1, 2, 3], { version: '2', approve });
-  assert.match(warnings.join('\n'), /^warning: 192\.0\.2\.1 stops routing between eth0 and tun0.*docs\/operations\/servers\.md$/);
+  assert.match(
+    warnings.join('\n'),
+    /^warning: 192\.0\.2\.1 stops routing between eth0 and tun0.*docs\/operations\/deployment\.md#forwarding$/,
+  );
 });
 
 test('every form of address that ss prints is understood', () => {
