@@ -98,11 +98,12 @@ export function defineJobActors(port: JobStore, lease: { holdsLease(): boolean }
 
     /** A start is never repeated. If it does not arrive, the next poll voids the run, which is then placed again. */
     startRuns: effect<void, { decision: Decision }>(async ({ decision: { ledger, starts } }, signal) => {
-      const sent = ledger.runsThatAre('running').flatMap(({ job: { name, notebook, parameters, timeoutMs, rulesVersion }, run }) => {
+      const sent = ledger.runsThatAre('running').flatMap(({ job, run }) => {
+        const { name, notebook, parameters, timeoutMs, rulesVersion, failsOnErrorOutput } = job;
         const start = starts.find(({ key }) => key === run.key);
         if (start === undefined) return [];
         const about = { key: start.key, job: name, number: run.number, due: formatInstant(run.dueMs), result: run.result ?? '' };
-        return store.start(start.node, { ...about, notebook, parameters, timeoutMs, rulesVersion }, signal);
+        return store.start(start.node, { ...about, notebook, parameters, timeoutMs, rulesVersion, failsOnErrorOutput }, signal);
       });
       await Promise.all(sent);
     }),

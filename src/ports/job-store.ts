@@ -6,6 +6,7 @@ import type { Node } from './node-shell.ts';
 /** All that a container is told about a run. It is data for a process of the notebook user. */
 export interface RunOrder extends Pick<Job, 'notebook' | 'parameters' | 'timeoutMs'> {
   readonly rulesVersion?: Job['rulesVersion'];
+  readonly failsOnErrorOutput?: Job['failsOnErrorOutput'];
   readonly key: string;
   readonly job: string;
   readonly number: number;

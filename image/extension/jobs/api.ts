@@ -12,6 +12,7 @@ export interface Run extends RunSummary {
   readonly dueMs: number;
   readonly lastDueMs: number;
   readonly reason: string | null;
+  readonly warnings?: readonly string[];
   readonly result: string | null;
 }
 

@@ -43,7 +43,10 @@ export function jobRow(job: Job, isSelected: boolean): HTMLElement {
   const name = element('button', { ariaLabel: `Show ${job.name}`, className: job.isFailing ? 'regent-job-problem' : '' }, job.name);
   const latest = job.runs.flatMap((run) => [badge(run.status), hint(formatDuration(run))]);
   const schedule = hint(job.isPaused ? 'Paused' : job.description);
-  schedule.classList.toggle('regent-mod-warning', Boolean(job.warnings?.length));
+  schedule.classList.toggle(
+    'regent-mod-warning',
+    [job, ...job.runs].some(({ warnings }) => warnings?.length),
+  );
   return control(Object.assign(row([name, schedule], [bars(job)], latest), { ariaCurrent: String(isSelected) }), 'select', job);
 }
 
@@ -75,5 +78,11 @@ export function runRow(job: Job, run: Run): HTMLElement {
   ];
   const zone = { timeZone: job.timezone };
   const due = formatTime(dueMs, zone) + (lastDueMs > dueMs ? ` to ${formatTime(lastDueMs, zone)}` : '');
-  return row([String(number)], [due, hint(reason ?? '')], [badge(status)], [formatDuration(run)], actions);
+  return row(
+    [String(number)],
+    [due, hint(reason ?? ''), ...(run.warnings ?? []).map(warning)],
+    [badge(status)],
+    [formatDuration(run)],
+    actions,
+  );
 }

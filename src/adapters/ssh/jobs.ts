@@ -111,9 +111,18 @@ async function readLedger(readPage: (offset: number) => Promise<unknown>): Promi
 
 /** An outcome that cannot be understood counts as lost. */
 function reportOf(value: unknown): RunReport {
-  const { status, reason, startedMs, endedMs, hasResult } = fieldsOf(value);
+  const { status, reason, startedMs, endedMs, hasResult, warnings } = fieldsOf(value);
   if (status === 'running' || status === 'void') return { status };
   if ((status !== 'succeeded' && status !== 'failed' && status !== 'cancelled') || !isTime(startedMs) || !isTime(endedMs))
     return { status: 'lost' };
-  return { status, reason: (typeof reason === 'string' && lineOf(reason)) || null, startedMs, endedMs, hasResult: hasResult === true };
+  const textOf = (text: unknown): string | null => (typeof text === 'string' && lineOf(text)) || null;
+  const lines = Array.isArray(warnings) ? warnings.slice(0, jobLimits.warnings).flatMap((text) => textOf(text) ?? []) : [];
+  return {
+    status,
+    reason: textOf(reason),
+    startedMs,
+    endedMs,
+    hasResult: hasResult === true,
+    ...(lines.length > 0 && { warnings: lines }),
+  };
 }

@@ -65,7 +65,9 @@ function parseRun(text: string | undefined): { run?: number } {
   return text === undefined ? {} : { run: Number(text) };
 }
 
-const describeRun = ({ number, status, reason }: JobRun): string => `run ${number} ${status}${reason === null ? '' : `: ${reason}`}`;
+const remarksOf = ({ reason, warnings = [] }: Pick<JobRun, 'reason' | 'warnings'>): string =>
+  [reason ?? [], warnings.map((text) => `warning: ${text}`)].flat().join('; ');
+const describeRun = (each: JobRun): string => [`run ${each.number} ${each.status}`, remarksOf(each)].filter(Boolean).join(': ');
 const nextOf = (job: Job): string => (job.isPaused ? 'paused' : job.nextMs === null ? '-' : timeIn(job, job.nextMs));
 
 /** Returns the settings that the command line gives. */
@@ -139,13 +141,13 @@ function jobText(job: DescribedJob): string {
     ['Overlap', job.overlap],
     ...(job.owner === null ? [] : [['Owner', job.owner]]),
   ]);
-  const rows = job.runs.map(({ number, status, attempt, dueMs, lastDueMs, startedMs, endedMs, result, reason }) => [
+  const rows = job.runs.map(({ number, status, attempt, dueMs, lastDueMs, startedMs, endedMs, result, ...remarks }) => [
     String(number),
     timeIn(job, dueMs),
     attempt === 1 ? status : `${status} (attempt ${attempt})`,
     startedMs === null || endedMs === null ? '-' : `${Math.round((endedMs - startedMs) / 1000)} s`,
     result ?? '-',
-    `${reason ?? ''}${lastDueMs > dueMs ? `, through ${timeIn(job, lastDueMs)}` : ''}`,
+    `${remarksOf(remarks)}${lastDueMs > dueMs ? `, through ${timeIn(job, lastDueMs)}` : ''}`,
   ]);
   return `${settings}\n\n${rows.length === 0 ? 'No runs.' : table([['RUN', 'DUE', 'STATUS', 'TOOK', 'RESULT', 'REASON'], ...rows])}`;
 }

@@ -122,7 +122,11 @@ export function createJobActions(scheduler: Scheduler, askJobs: AskJobs, nodes: 
       const id = idOf(input.requestId);
       const notebook = await notebookOf(input.notebook, cluster.notebookDir);
       const given = { ...jobDefaults, name: defaultNameOf(notebook), timezone: cluster.timezone, parameters: {}, owner: null, ...input };
-      const definition = validated<JobDefinition>({ ...given, notebook, ...scheduleOf(given) }, definitionRules, refuse);
+      const definition = validated<JobDefinition>(
+        { ...given, notebook, ...scheduleOf(given), failsOnErrorOutput: true },
+        definitionRules,
+        refuse,
+      );
       // This also fails early if the cluster is paused or has no ledger.
       await scheduler.submit({ kind: 'refresh', id: idOf() });
       const { warnings } = await check(definition);

@@ -20,6 +20,7 @@ export type RunReport =
   | {
       readonly status: 'succeeded' | 'failed' | 'cancelled';
       readonly reason: string | null;
+      readonly warnings?: readonly string[];
       readonly startedMs: number;
       readonly endedMs: number;
       readonly hasResult: boolean;

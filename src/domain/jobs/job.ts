@@ -27,6 +27,8 @@ export interface JobDefinition {
   readonly owner: string | null;
   /** Absent in a job that 0.5.0 stored, which keeps the rules of that release until it is edited. */
   readonly rulesVersion?: typeof currentRules;
+  /** Absent in a job that 0.6.0 stored, which only warns until it is edited. That release would reject a higher `rulesVersion`. */
+  readonly failsOnErrorOutput?: true;
 }
 
 export interface Job extends JobDefinition {
@@ -50,6 +52,8 @@ export interface JobRun {
   /** Counts from 1. */
   readonly attempt: number;
   readonly reason: string | null;
+  /** Problems that did not fail the run. Absent if there were none. */
+  readonly warnings?: readonly string[];
   readonly startedMs: number | null;
   readonly endedMs: number | null;
   readonly taskId: string | null;
@@ -80,6 +84,8 @@ export const jobLimits = {
   parameterCharacters: 8_192,
   allParameterCharacters: 1_000_000,
   reasonCharacters: 300,
+  /** Of one run, each as long as a reason. */
+  warnings: 3,
 } as const;
 
 export const isActive = ({ status }: JobRun): boolean => status === 'queued' || status === 'running';
@@ -100,6 +106,10 @@ const between = (min: number, max: number, expected = `an integer from ${min} to
 const oneOf = (...values: readonly unknown[]): Rule => [(value) => values.includes(value), values.join(' or ')];
 const orNull = ([isValid, expected]: Rule): Rule => [(value) => value === null || isValid(value), expected];
 const orAbsent = ([isValid, expected]: Rule): Rule => [(value) => value === undefined || isValid(value), expected];
+const listOf = ([isValid]: Rule, maxLength: number): Rule => [
+  (value) => Array.isArray(value) && value.length <= maxLength && value.every(isValid),
+  `a list of up to ${maxLength} items`,
+];
 const line = (maxLength: number): Rule => matches(new RegExp(String.raw`^[^\p{Cc}\p{Cs}]{1,${maxLength}}$`, 'u'), 'one short line');
 
 export const idRule: Rule = matches(/^[\w-]{1,80}$/, 'up to 80 letters, digits and hyphens');
@@ -129,6 +139,7 @@ export const definitionRules: Rules<JobDefinition> = {
   keep: between(1, jobLimits.keep),
   owner: orNull(line(200)),
   rulesVersion: orAbsent(oneOf(currentRules)),
+  failsOnErrorOutput: orAbsent(oneOf(true)),
 };
 
 export const runRules: Rules<JobRun> = {
@@ -139,6 +150,7 @@ export const runRules: Rules<JobRun> = {
   lastDueMs: timeRule,
   attempt: between(1, jobLimits.retries + 1),
   reason: orNull(line(jobLimits.reasonCharacters)),
+  warnings: orAbsent(listOf(line(jobLimits.reasonCharacters), jobLimits.warnings)),
   startedMs: orNull(timeRule),
   endedMs: orNull(timeRule),
   taskId: orNull(line(200)),

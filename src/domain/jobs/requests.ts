@@ -6,7 +6,7 @@ import { mapRuns, throughMsOf, withRun } from './runs.ts';
 import { needsBothDays, nextDueMs } from './schedule.ts';
 
 /** Only the settings that change, so that concurrent edits of others are kept. A parameter with the value `null` is removed. */
-export interface JobChanges extends Partial<Omit<JobDefinition, 'parameters' | 'owner' | 'rulesVersion'>> {
+export interface JobChanges extends Partial<Omit<JobDefinition, 'parameters' | 'owner' | 'rulesVersion' | 'failsOnErrorOutput'>> {
   readonly parameters?: Readonly<Record<string, string | null>>;
 }
 
@@ -46,7 +46,8 @@ export function refuse(field: string, expected: string): never {
 /** Returns the definition after an edit, which always adopts the current rules. @throws {UsageError} */
 export function withChanges(job: JobDefinition, changes: JobChanges): JobDefinition {
   const parameters = Object.fromEntries(Object.entries({ ...job.parameters, ...changes.parameters }).filter(([, text]) => text !== null));
-  return validated<JobDefinition>({ ...job, ...changes, parameters, rulesVersion: currentRules }, definitionRules, refuse);
+  const rules = { rulesVersion: currentRules, failsOnErrorOutput: true };
+  return validated<JobDefinition>({ ...job, ...changes, parameters, ...rules }, definitionRules, refuse);
 }
 
 function edited(job: Job, changes: JobChanges, nowMs: number): Job {

@@ -219,3 +219,11 @@ slowTest('the command line shows the warnings of a stored job, and edits only wh
   const { job } = JSON.parse((await jobs('edit', 'report', '--no-schedule', '--unset-param', 'region', '--json')).stdout);
   assert.deepEqual([job.nextMs, job.parameters, job.overlap, job.keep], [null, { days: '30' }, 'allow', 3]);
 });
+
+test('an error output fails the runs of a new job, and those of a job of 0.6.0 once it is edited', async () => {
+  const stored = fixture('cluster-0.6.0/jobs.json');
+  const { actions, add } = start({ stored });
+  assert.equal((await add()).job.failsOnErrorOutput, true);
+  assert.equal((await actions.pause({ job: stored[0].name })).job.failsOnErrorOutput, undefined);
+  assert.equal((await actions.edit({ job: stored[0].name })).job.failsOnErrorOutput, true);
+});
