@@ -51,6 +51,7 @@ export type Page = (clusterName: string) => string;
 function page(title: string, problem: string | undefined, content: Html): Page {
   return (cluster) =>
     markup`<!doctype html><html lang="en"><meta charset="utf-8"><meta name="viewport" content="width=device-width,initial-scale=1">
+<meta name="color-scheme" content="light dark">
 <title>${title} · ${cluster}</title><link rel="icon" href="data:,"><style>${style}</style>
 <body class="narrow"><header><div><small>Jupyter on <strong>${cluster}</strong></small><h1>${title}</h1></div></header><main>
 ${problem !== undefined && markup`<p class="notice bad" role="alert">${problem}</p>`}${content}</main></html>`.text;
