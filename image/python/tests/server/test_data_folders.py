@@ -14,7 +14,7 @@ from tornado.web import HTTPError
 
 from regent_jupyter.container import data, stale_mount
 from regent_jupyter.contents import atomic
-from regent_jupyter.data import routing
+from regent_jupyter.data import downloads, routing
 from regent_jupyter.data.manager import DataContentsManager
 from regent_jupyter.kernels.server.kernels import KernelsManager
 from regent_jupyter.logins import identity
@@ -61,6 +61,30 @@ async def test_files_are_changed_without_versions_or_leftovers(api, save, folder
     await api("DELETE", f"contents/{path}/a.csv")
     assert os.listdir(folder) == names(await api("GET", f"contents/{path}")) == ["b.ipynb"]
     assert (await api("GET", "regent/versions", path=""))["versions"] == []
+
+
+async def test_a_download_serves_the_same_ranges_as_stock_jupyter(folder, jp_fetch, jp_root_dir, monkeypatch):
+    async def download(path, wanted):
+        response = await jp_fetch(f"files/{path}", headers={"Range": wanted}, raise_error=False)
+        return response.code, response.body, response.headers.get("Content-Range"), response.headers.get("Accept-Ranges")
+
+    monkeypatch.setattr(downloads, "PIECE_BYTES", 3)
+    for content in ("0123456789", ""):
+        for parent in (folder, jp_root_dir):
+            (parent / "a.csv").write_text(content)
+        for wanted in ("2-", "0-", "0-0", "1-7", "8-99", "-4", "-99", "-0", "10-", "5-2", "1-2,4-5", "-", "x", "9" * 5000 + "-"):
+            assert await download("link/a.csv", f"bytes={wanted}") == await download("a.csv", f"bytes={wanted}"), wanted
+
+
+async def test_a_download_resumes_only_while_the_file_is_unchanged(folder, jp_fetch):
+    async def resume(condition):
+        return await jp_fetch("files/link/a.csv", headers={"Range": "bytes=2-", condition: tag}, raise_error=False)
+
+    tag = (await jp_fetch("files/link/a.csv")).headers["Etag"]
+    assert (await resume("If-Range")).body == (await resume("If-Match")).body == b"2"
+    (folder / "a.csv").write_text("3,4")
+    assert (await resume("If-Range")).body == b"3,4"
+    assert (await resume("If-Match")).code == 412
 
 
 async def test_an_interrupted_write_in_place_leaves_the_previous_content(save, folder, monkeypatch):

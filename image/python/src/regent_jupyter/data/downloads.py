@@ -42,13 +42,23 @@ def _status(os_path: str, allow_hidden: bool) -> os.stat_result:
     return status
 
 
-def _read(os_path: str, status: os.stat_result, offset: int) -> bytes:
+def _read(os_path: str, status: os.stat_result, offset: int, end: int) -> bytes:
     """Reads one piece. No file stays open between two pieces, because closing it could block too."""
     with open(os_path, "rb") as file:
         if os.fstat(file.fileno()).st_ino != status.st_ino:
             raise HTTPError(409, "The file was replaced during the download")
         file.seek(offset)
-        return file.read(min(PIECE_BYTES, status.st_size - offset))
+        return file.read(min(PIECE_BYTES, end - offset))
+
+
+def _requested_bytes(header: str, size: int) -> range | None:
+    """Returns the bytes of the file that a Range header selects, or None if the header does not name a single range."""
+    if not (found := re.fullmatch(r"bytes=(\d{0,20})-(\d{0,20})", header)) or not any(found.groups()):
+        return None
+    first, last = found.groups()
+    if not first:
+        return range(max(size - int(last), 0), size)
+    return range(int(first), min(int(last) + 1, size) if last else size)
 
 
 class DownloadHandler(AuthenticatedFileHandler):
@@ -61,14 +71,34 @@ class DownloadHandler(AuthenticatedFileHandler):
         status = await run_in_folder(os_path, partial(_status, os_path, self.contents_manager.allow_hidden))
         kind, compression = mimetypes.guess_file_type(path)
         self.set_header("Content-Type", kind if kind and not compression else "application/octet-stream")
-        self.set_header("Content-Length", status.st_size)
+        part = self._select_part(status)
+        self.set_header("Content-Length", len(part))
         self.set_header("Cache-Control", "no-cache")
         if path.endswith(".ipynb") or self.get_argument("download", None):
             self.set_attachment_header(os.path.basename(path))
         with suppress(StreamClosedError):
-            for offset in range(0, status.st_size if include_body else 0, PIECE_BYTES):
-                self.write(await run_in_folder(os_path, partial(_read, os_path, status, offset)))
+            for offset in part[::PIECE_BYTES] if include_body else ():
+                self.write(await run_in_folder(os_path, partial(_read, os_path, status, offset, part.stop)))
                 await self.flush()
+
+    def _select_part(self, status: os.stat_result) -> range:
+        """Returns the bytes to send, and sets the status and headers for them. The tag keeps a client from joining two versions."""
+        size, headers = status.st_size, self.request.headers
+        tag = f'"{status.st_mtime_ns:x}-{size:x}"'
+        self.set_header("Etag", tag)
+        self.set_header("Accept-Ranges", "bytes")
+        if (expected := headers.get("If-Match", "*")) != "*" and tag not in expected:
+            raise HTTPError(412, "The file has changed")
+        part = _requested_bytes(headers.get("Range", ""), size)
+        if part is None or headers.get("If-Range", tag) != tag:
+            return range(size)
+        if not part:
+            self.set_status(416)
+            self.set_header("Content-Range", f"bytes */{size}")
+        elif len(part) < size:
+            self.set_status(206)
+            self.set_header("Content-Range", f"bytes {part.start}-{part[-1]}/{size}")
+        return part
 
 
 def install(app: ServerApp) -> None:
