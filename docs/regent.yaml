@@ -65,6 +65,10 @@ listen: 127.0.0.1:8888
 # (a URL path of letters, digits and . _ ~ @ -, such as /jupyter/)
 base-url: /
 
+# where users reach a reverse proxy; printed URLs, invitations and other links start with it
+# (a URL without a path, such as https://example.org; the path is base-url)
+#public-origin: ORIGIN
+
 # serve Jupyter and the inspector over TLS; without tls-cert, `up` creates a certificate and a CA
 # (true or false)
 tls: false

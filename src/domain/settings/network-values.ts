@@ -40,11 +40,19 @@ export const hostNames: ValueKind<readonly string[]> = {
   allowed: 'DNS names, separated by commas, such as lab.example.org',
 };
 
+const originPattern = /^https?:\/\/[a-z0-9.-]+(:\d+)?$/;
+const normalizeOrigin = (text: string): string => text.toLowerCase().replace(/\/$/, '');
+
+export const origin: ValueKind<string> = {
+  placeholder: 'ORIGIN',
+  allowed: 'a URL without a path, such as https://example.org; the path is base-url',
+  read: (text) => (originPattern.test(text) && URL.canParse(text) ? text : null),
+  normalize: normalizeOrigin,
+  schema: { type: 'string' },
+};
+
 export const origins: ValueKind<readonly string[]> = {
-  ...listOf(
-    (origin) => /^https?:\/\/[a-z0-9.-]+(:\d+)?$/.test(origin),
-    (origin) => origin.toLowerCase().replace(/\/$/, ''),
-  ),
+  ...listOf((text) => originPattern.test(text), normalizeOrigin),
   placeholder: 'ORIGIN[,ORIGIN]',
   allowed: 'origins, separated by commas, such as https://hub.example.org',
 };

@@ -94,6 +94,7 @@ describe('a value', () => {
     ['egress', ['internet', '10.1.0.0/16', 'fd00::1', '[fd00::2]:80', 'node:80'], 'internet 10.1.0.0/16 FD00::1 [fd00::2]:80 node:80'],
     ['egress-proxy', 'http://u:P@proxy:3128', 'u:P@proxy:3128', 'HTTP://u:P@proxy:3128'],
     ['allow-origin', ['https://hub.example.org'], 'HTTPS://Hub.example.org/'],
+    ['public-origin', 'https://example.org', 'HTTPS://Example.org/'],
     ['trusted-proxy', ['127.0.0.1', '10.0.0.1'], 'localhost , 10.0.0.1'],
     ['mesos', 'http://a:5050,http://b:5050', 'http://a:5050, http://b:5050'],
     ['mesos', 'zk://u:P,,w@a/mesos', 'zk://u:P,,w@a/mesos'],

@@ -1,4 +1,4 @@
-import { hostNames, ipv4Addresses, listenAddress, origins } from '../network-values.ts';
+import { hostNames, ipv4Addresses, listenAddress, origin, origins } from '../network-values.ts';
 import { setting, topic, type ValueKind } from '../spec.ts';
 import { matching, onOff, path } from '../values.ts';
 
@@ -20,6 +20,10 @@ export const accessSettings = topic('Access and TLS:', [
   setting('baseUrl', urlPath, {
     help: 'path under which Jupyter is served, for a reverse proxy',
     fallback: '/',
+    commands: ['up', 'run'],
+  }),
+  setting('publicOrigin', origin, {
+    help: 'where users reach a reverse proxy; printed URLs, invitations and other links start with it',
     commands: ['up', 'run'],
   }),
   setting('tls', onOff, {

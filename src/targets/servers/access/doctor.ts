@@ -30,9 +30,10 @@ export async function examineDeployment(selection: DeployedSelection, { config }
 }
 
 function checkProvider(settings: Settings): Promise<Result | null> {
-  const { hostNames, floatingAddress = 'none', httpsPort, baseUrl } = settings;
+  const { hostNames, floatingAddress = 'none', httpsPort, baseUrl, publicOrigin } = settings;
   const host = hostNames?.[0] ?? (floatingAddress === 'none' ? 'your-load-balancer' : floatingAddress);
-  return checkSso(settings, `https://${host}:${httpsPort}${baseUrl}lab`);
+  const origin = publicOrigin ?? `https://${host}:${httpsPort}`;
+  return checkSso(settings, `${origin}${baseUrl}lab`);
 }
 
 async function runPreflight(config: string, output: Output): Promise<Result> {

@@ -125,6 +125,7 @@ const good: Readonly<Record<string, readonly string[]>> = {
   'egress-proxy': ['http://a:3128', 'http://u:p@b:1', 'http://127.0.0.1:3128', 'http://[fd00::1]:80'],
   'egress-no-proxy': ['a', '*.example.org', '10.0.0.0/8', 'a:80,b'],
   'host-names': ['a', 'lab.example.org', 'a-1.b,c', 'localhost'],
+  'public-origin': ['http://a', 'https://example.org', 'https://b:8443', 'http://127.0.0.1:9000'],
   'allow-origin': ['http://a', 'https://hub.example.org', 'http://a:1,https://b', 'http://127.0.0.1:9000'],
   'trusted-proxy': ['10.0.0.1', '127.0.0.1', '10.1.2.3,10.1.2.4', '192.168.0.1'],
   containerizer: ['docker', 'mesos', 'docker', 'mesos'],
