@@ -54,9 +54,9 @@ start_nspawn() {
     for file in cpuset.cpus cpuset.mems; do
       if [ -e "$parent/tasks" ] && [ -e "$parent/$file" ]; then cat "$parent/$file" >"$parent/$name/$file"; fi
     done
-    # etcd's CPU weight counts only inside the host, so the host needs the same weight (see src/targets/local/etcd-priority.ts). With
-    # version 2 it would starve the test's clients, which share-cpu.sh cannot raise, and the kernel's WireGuard.
-    if [ -e "$parent/$name/cpu.shares" ]; then echo 200000 >"$parent/$name/cpu.shares"; fi
+    # Priorities count only inside the host, so the host itself must precede other tests. A much higher weight would starve the kernel's
+    # threads, which serve all hosts' disks and networks: a sync then takes half a second, and etcd holds elections.
+    if [ -e "$parent/$name/cpu.shares" ]; then echo 4096 >"$parent/$name/cpu.shares"; fi
     echo 0 >"$parent/$name/cgroup.procs"
   done
   # nspawn keeps state in /run. With a private one, none of it survives a power cut.

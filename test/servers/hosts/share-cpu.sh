@@ -7,7 +7,7 @@ mount=$(findmnt --noheadings --first-only --output TARGET --types cgroup --optio
 parent=$mount$(sed -En 's/^[0-9]+:(.*,)?cpu(,[^:]*)?://p' "/proc/$1/cgroup")
 group=$parent/test-client-$$
 mkdir "$group"
-echo 200000 >"$group/cpu.shares"
+echo 4096 >"$group/cpu.shares"
 echo "$1" >"$group/cgroup.procs"
 echo
 cat
