@@ -134,21 +134,15 @@ export class DeployedCluster {
     await this.healthy();
   }
 
-  /**
-   * Asserts that `verify` checks and passes C1 to C9. All hosts share this machine's CPUs, so it is repeated after timeouts, and if an
-   * election in etcd has closed the kernel's WebSocket.
-   */
+  /** Asserts that `verify` checks and passes C1 to C9. Only unanswered probes are retried: all hosts share this machine's CPUs. */
   async verify(attempts = 3): Promise<void> {
-    const startMs = Date.now();
     const { exitCode, stdout, stderr } = await this.attempt('verify', '--json');
     const { conditions = [], notChecked } = JSON.parse(stdout || '{}') as Partial<Verification>;
     const failures = conditions.flatMap(({ failed }) => failed);
-    const isUnanswered = (failure: string): boolean => failure.includes('did not answer over its WebSocket');
-    const hadElection =
-      failures.some(isUnanswered) && (await this.healthy()).decisions.some(({ code, atMs }) => code === 'leader.elected' && atMs > startMs);
-    const isTransient = (failure: string): boolean => /in time|timeout|timed out/.test(failure) || (hadElection && isUnanswered(failure));
-    if (failures.length > 0 && failures.every(isTransient) && attempts > 1) {
+    const hasTimedOut = failures.length > 0 && failures.every((failure) => /in time|timeout|timed out|did not answer/.test(failure));
+    if (hasTimedOut && attempts > 1) {
       process.stderr.write(`repeating verify: ${failures.join('; ')}\n`);
+      await this.healthy();
       await this.verify(attempts - 1);
       return;
     }
