@@ -1,6 +1,7 @@
 /** The images that a running local cluster can launch. During a rollout there are two. */
 import { mkdirSync, rmSync, symlinkSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { loadImage } from '../../adapters/docker/load-image.ts';
 import { command, tryCommand } from '../../util/process.ts';
 import type { LocalCluster } from './description.ts';
 import { imageFolder } from './mesos.ts';
@@ -8,7 +9,7 @@ import { imageFolder } from './mesos.ts';
 /** Loads the archive, replacing an image with the same tag. */
 export async function addImage(cluster: LocalCluster, { tag, path }: { readonly tag: string; readonly path: string }): Promise<void> {
   if (tag === cluster.image) return;
-  await command('docker', ['-H', cluster.dockerHost, 'load', '--quiet', '--input', path], { timeoutMs: 300_000 });
+  await loadImage(command, ['-H', cluster.dockerHost], path);
   if (cluster.mesos !== 'external') return;
   const link = join(imageFolder(cluster), `${tag}.tar`);
   mkdirSync(dirname(link), { recursive: true });

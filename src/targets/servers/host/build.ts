@@ -1,20 +1,26 @@
 /** Builds etcd and the node image on a host, for a workstation without root. */
 import { existsSync, linkSync, mkdirSync, readFileSync, renameSync, rmSync } from 'node:fs';
+import { constants, getPriority, setPriority } from 'node:os';
 import { join } from 'node:path';
 import { buildImage } from '../../../provision/image/build.ts';
 import { buildEtcdLayer, installEtcd } from '../../../provision/image/etcd-layer.ts';
 import { nodeImage, type NotebookPackages } from '../../../provision/image/image.ts';
+import { attempt } from '../../../util/attempt.ts';
 import { etcdArtifactPath, etcdPrograms, imageArtifactPath, imageFile } from '../artifact-paths.ts';
 import type { HookContext } from '../part.ts';
 import type { HostPaths } from '../paths.ts';
 
 const slowStep = { timeoutMs: 600_000 };
 
-export async function buildArtifacts(
-  { install }: HostPaths,
-  packages: NotebookPackages | null,
-  run: HookContext['run'],
-): Promise<string | null> {
+/** Builds at a low CPU and I/O priority, because the host may run the cluster. */
+export async function buildArtifacts(...args: Parameters<typeof build>): Promise<string | null> {
+  const priority = getPriority();
+  setPriority(Math.max(priority, constants.priority.PRIORITY_BELOW_NORMAL));
+  // A host that is itself a container may refuse to raise the priority again.
+  return await build(...args).finally(() => attempt(() => setPriority(priority)));
+}
+
+async function build({ install }: HostPaths, packages: NotebookPackages | null, run: HookContext['run']): Promise<string | null> {
   const publish = async (artifact: string, sources: Readonly<Record<string, string>>): Promise<void> => {
     const [folder, partial] = [join(install, artifact), join(install, `${artifact}.partial`)];
     if (existsSync(folder)) return;

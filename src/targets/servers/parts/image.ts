@@ -1,6 +1,7 @@
 /** Makes the uploaded node image available to the host's agent. An earlier image stays for as long as its archive does. */
 import { existsSync, readdirSync, unlinkSync } from 'node:fs';
 import { join } from 'node:path';
+import { loadImage } from '../../../adapters/docker/load-image.ts';
 import type { HookContext, Part } from '../part.ts';
 import { containerizerOf, dockerHost, imageFolder } from './engines/layout.ts';
 import { ensureLink } from './engines/link.ts';
@@ -12,7 +13,7 @@ async function loadIntoDocker({ deployment, paths, run, report }: HookContext, o
   // Docker refuses to remove an image that a container uses.
   if (obsoleteTags.length > 0) await docker('image', 'rm', ...obsoleteTags).catch(() => '');
   if ((await docker('image', 'ls', '--quiet', tag)).trim() !== '') return;
-  await docker('load', '--quiet', '--input', archive);
+  await loadImage(run, engine, archive);
   report(`loaded image ${tag}`);
 }
 
