@@ -13,7 +13,7 @@ import {
   removeCgroups,
 } from '../../src/targets/local/cgroups.ts';
 import { servicesFolder } from '../../src/targets/local/description.ts';
-import { prioritizeEtcd } from '../../src/targets/local/etcd-priority.ts';
+import { prioritizeEtcd } from '../../src/targets/local/cpu-priority.ts';
 import { Journal } from '../../src/targets/local/journal.ts';
 import { terminateProcesses } from '../../src/targets/local/processes.ts';
 import { awaitReady } from '../../src/targets/local/service-logs.ts';

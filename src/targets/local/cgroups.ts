@@ -10,11 +10,14 @@ import { attempt } from '../../util/attempt.ts';
 
 export const clusterCgroup = (name: string): string => `regent-${name}`;
 
-/** The cgroup of the cluster's etcd processes in version 1's cpu hierarchy (etcd-priority.ts). No cluster has a dot in its name. */
+/** The cgroup of the cluster's etcd processes in version 1's cpu hierarchy (cpu-priority.ts). No cluster has a dot in its name. */
 export const etcdCgroup = (name: string): string => `${clusterCgroup(name)}.etcd`;
 
+/** The cgroup of the cluster's services in version 1's cpu hierarchy. */
+export const servicesCpuCgroup = (name: string): string => `${clusterCgroup(name)}.services`;
+
 /** The cluster's top-level cgroups. */
-export const cgroupsOf = (name: string): readonly string[] => [clusterCgroup(name), etcdCgroup(name)];
+export const cgroupsOf = (name: string): readonly string[] => [clusterCgroup(name), etcdCgroup(name), servicesCpuCgroup(name)];
 
 /** The parent cgroup of Docker's containers. It is absolute, because a relative path would be below dockerd's own cgroup. */
 export const containersCgroup = (name: string): string => `/${clusterCgroup(name)}/containers`;

@@ -9,7 +9,7 @@ import { lowMemoryFlags, regentProgram, type Program } from '../../provision/pro
 import { writeIfDifferent } from '../../util/files.ts';
 import { agentFolders } from './agent-mounts.ts';
 import type { LocalAgent, LocalCluster } from './description.ts';
-import { prioritizeEtcd } from './etcd-priority.ts';
+import { prioritizeEtcd } from './cpu-priority.ts';
 import { repairInfraEtcd } from './infra-etcd-snapshot.ts';
 import { enableInfraEtcdAuth, createLogins } from './infra-etcd-users.ts';
 import { certifiedInfraEtcdOf, infraEtcdOf, infraTlsFiles, createInfraCertificates } from './infra-etcd.ts';

@@ -6,7 +6,7 @@ import { workerData } from 'node:worker_threads';
 import type { StallWorkerData } from './stalls.ts';
 
 const { seen, windowMs, folder, syncs } = workerData as StallWorkerData;
-// Approximate the CPU priority of the containers' etcd (etcd-priority.ts). On Linux this affects only the calling thread.
+// Approximate the CPU priority of the containers' etcd (cpu-priority.ts). On Linux this affects only the calling thread.
 try {
   setPriority(constants.priority.PRIORITY_HIGHEST);
 } catch {

@@ -12,6 +12,7 @@ import {
   clusterPids,
   clusterCgroup,
 } from './cgroups.ts';
+import { prioritizeServices } from './cpu-priority.ts';
 import { addControlPlaneServices, awaitControlPlane, repairStore, startCalico, startControlPlane } from './control-plane.ts';
 import { readDescription, requireKnownState, clusterPaths, servicesFolder, writeDescription, type LocalCluster } from './description.ts';
 import { addDockerServices, loadImage, migrateContainerdRoot, startDocker } from './docker.ts';
@@ -161,14 +162,15 @@ export async function supervise(cluster: LocalCluster, add: (services: string) =
   const services = servicesFolder(cluster);
   const journal = journalOf(cluster.name);
   journal.note({ kind: 'cgroup', name: clusterCgroup(cluster.name) });
-  journal.note({ kind: 'services', folder: services });
-  mkdirSync(services, { recursive: true });
-  add(services);
   const agents = cluster.mesos === 'external' ? cluster.agents.map(mesosGroup) : [];
   createCpuGroups(cluster.name, ['services', 'containers', ...agents]);
   forbidSwap(cluster.name);
   capContainerCpu(cluster.name, ['containers', ...agents]);
-  await superviseServices(services, createServicesCgroup(cluster.name));
+  const cgroups = [...createServicesCgroup(cluster.name), ...prioritizeServices(cluster.name, journal)];
+  journal.note({ kind: 'services', folder: services });
+  mkdirSync(services, { recursive: true });
+  add(services);
+  await superviseServices(services, cgroups);
 }
 
 function addServices(cluster: LocalCluster, services: string, settings: LocalSettings): void {

@@ -14,7 +14,7 @@ import { readDescription } from './description.ts';
 import { scheduleInfraEtcdSnapshots } from './infra-etcd-snapshot.ts';
 import { certifiedInfraEtcdOf } from './infra-etcd.ts';
 import { startDiskGuard } from './disk-guard.ts';
-import { keepEtcdPrioritized } from './etcd-priority.ts';
+import { keepEtcdPrioritized } from './cpu-priority.ts';
 import { journalOf } from './journal.ts';
 import { startHostReconciler } from './host-reconciler.ts';
 import { startRouteReconciler } from './routes.ts';
