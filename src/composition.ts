@@ -18,6 +18,7 @@ import {
 } from './actors/etcd.actors.ts';
 import { defineJobActors } from './actors/job.actors.ts';
 import { defineEvacuationActors, defineSendRosterActor, RosterVersions } from './actors/kernel.actors.ts';
+import { defineWatchPressureActor } from './actors/load.actors.ts';
 import {
   defineKillTaskActor,
   defineLaunchActor,
@@ -62,10 +63,12 @@ import { SurvivorChoice } from './actors/survivor-choice.ts';
 import { certificatesMachine } from './machines/certificates.machine.ts';
 import { clusterMachine } from './machines/cluster.machine.ts';
 import { containerMachine } from './machines/container.machine.ts';
+import { stretchedDelays } from './machines/delays.ts';
 import { evacuationMachine } from './machines/evacuation.machine.ts';
 import { gatewayMachine } from './machines/gateway.machine.ts';
 import { jobsMachine } from './machines/jobs.machine.ts';
 import { leaderWatchMachine } from './machines/leader-watch.machine.ts';
+import { loadMachine } from './machines/load.machine.ts';
 import { membershipMachine } from './machines/membership.machine.ts';
 import { mesosSessionMachine, subscribePauseMs } from './machines/mesos-session.machine.ts';
 import { nodeWatchMachine } from './machines/node-watch.machine.ts';
@@ -73,12 +76,13 @@ import { rolloutMachine } from './machines/rollout.machine.ts';
 import { rosterMachine } from './machines/roster.machine.ts';
 import { snapshotsMachine } from './machines/snapshots.machine.ts';
 import { storageMachine } from './machines/storage.machine.ts';
+import type { HostLoad } from './ports/host-load.ts';
 import type { JobStore } from './ports/job-store.ts';
 import type { Ports } from './ports/ports.ts';
 
 export { createDiskGuard, diskCheckEveryMs } from './machines/cluster/disk-guard.ts';
 
-export interface CompositionOptions {
+export interface CompositionOptions extends HostLoad {
   readonly task: TaskTemplate;
   readonly tuning: EtcdTuning;
   readonly jobs: JobStore;
@@ -90,6 +94,8 @@ export interface CompositionOptions {
   readonly pause: Pause;
   /** Milliseconds since the epoch, on the same clock. */
   readonly now: () => number;
+  /** Whether a daemon whose lease expires during an overload tries to acquire it again, instead of exiting. */
+  readonly mayRegainLease: boolean;
   /** Called when the initial members of a new etcd cluster have their data. */
   readonly onEtcdSeeded?: SeedListener;
 }
@@ -97,15 +103,23 @@ export interface CompositionOptions {
 /** The cluster's statechart with all of its children, ready for `createActor`. */
 export function composeCluster(ports: Ports, options: CompositionOptions) {
   const { task, tuning, jobs, preferredJobHost, random = () => 1, pause, now, onEtcdSeeded } = options;
+  const { readLoad, slowdown, mayRegainLease } = options;
+  const { stretch } = slowdown;
   const rosterVersions = new RosterVersions(withOrderedWrites(ports.store));
   const earlyFence = new EarlyFence({ ...ports, store: rosterVersions.store }, pause);
   const { store, scheduler, etcd, shell } = fenced(earlyFence.ports);
   const members = listedAfterChanges(etcd);
+  const polled: Ports['etcd'] = { ...etcd, statuses: (nodes, timeoutMs, isEnough) => etcd.statuses(nodes, stretch(timeoutMs), isEnough) };
   const survivor = new SurvivorChoice();
   const origin = new EtcdOrigin(onEtcdSeeded);
   return clusterMachine.provide({
+    delays: stretchedDelays(clusterMachine, stretch, ['publishNamesMs', 'rebuildMs', 'storeMs']),
     actors: {
-      ...defineDaemonLeaseActors(store),
+      ...defineDaemonLeaseActors(store, () => mayRegainLease && slowdown.factor > 1),
+      load: loadMachine.provide({
+        actors: { watchPressure: defineWatchPressureActor(readLoad, pause) },
+        actions: { stretchTimeouts: (_, factor) => void (slowdown.factor = factor) },
+      }),
       guardRoute: defineGuardRouteActor(earlyFence),
       loadCluster: defineLoadClusterActor(store),
       saveFrameworkId: defineSaveFrameworkIdActor(store),
@@ -114,10 +128,11 @@ export function composeCluster(ports: Ports, options: CompositionOptions) {
       tearDown: defineTearDownActor(scheduler, store),
       saveOrders: defineSaveOrdersActor(store),
       certificates: certificatesMachine.provide({ actors: { renewCertificates: defineRenewCertificatesActor(shell, store) } }),
-      rebuildEtcd: defineRebuildActor(etcd, shell, survivor),
-      recoverEtcd: defineRecoverActor(etcd, shell, survivor),
+      rebuildEtcd: defineRebuildActor(polled, shell, survivor),
+      recoverEtcd: defineRecoverActor(polled, shell, survivor),
       handOver: defineHandOverActor(etcd),
       container: containerMachine.provide({
+        delays: stretchedDelays(containerMachine, stretch, ['provisionMs', 'retryMs', 'startEtcdMs', 'storeMs']),
         actors: {
           recordIntent: defineRecordIntentActor(store),
           launch: defineLaunchActor(scheduler, task),
@@ -125,6 +140,7 @@ export function composeCluster(ports: Ports, options: CompositionOptions) {
           provision: defineProvisionActor(shell),
           startEtcd: defineStartEtcdActor(shell, task, tuning, origin),
           nodeWatch: nodeWatchMachine.provide({
+            delays: stretchedDelays(nodeWatchMachine, stretch, ['healthCheckRetryMs', 'healthCheckTimeoutMs']),
             actors: { followReports: defineFollowReportsActor(shell), tend: defineHealthCheckActor(shell) },
           }),
           cleanUp: defineCleanUpActor(shell, etcd, store),
@@ -132,15 +148,20 @@ export function composeCluster(ports: Ports, options: CompositionOptions) {
       }),
       mesosSession: mesosSessionMachine.provide({
         actors: { subscription: defineSubscriptionActor(scheduler) },
-        delays: { backoff: ({ context }) => subscribePauseMs(context.failures, random()) },
+        delays: {
+          ...stretchedDelays(mesosSessionMachine, stretch, ['subscribeMs']),
+          backoff: ({ context }) => subscribePauseMs(context.failures, random()),
+        },
       }),
       leaderWatch: leaderWatchMachine.provide({
+        delays: stretchedDelays(leaderWatchMachine, stretch, ['electingPollMs', 'electingReadMs', 'settledPollMs', 'settledReadMs']),
         actors: {
-          readStatuses: defineReadStatusesActor(toleratingSlowFollowers(etcd), pause),
+          readStatuses: defineReadStatusesActor(toleratingSlowFollowers(polled), (ms, signal) => pause(stretch(ms), signal)),
           callElection: defineCallElectionActor(etcd),
         },
       }),
       membership: membershipMachine.provide({
+        delays: stretchedDelays(membershipMachine, stretch, ['membershipCallMs', 'membershipWaitMs']),
         actors: {
           listMembers: defineListMembersActor(members),
           addLearner: defineAddLearnerActor(members),
@@ -149,6 +170,15 @@ export function composeCluster(ports: Ports, options: CompositionOptions) {
         },
       }),
       gateway: gatewayMachine.provide({
+        delays: stretchedDelays(gatewayMachine, stretch, [
+          'grantLeaseMs',
+          'jupyterProbeEveryMs',
+          'jupyterProbeMs',
+          'retryMs',
+          'startJupyterMs',
+          'stopJupyterMs',
+          'storeMs',
+        ]),
         actors: {
           closeRoute: defineCloseRouteActor(store),
           openRoute: defineOpenRouteActor(store),
@@ -165,10 +195,19 @@ export function composeCluster(ports: Ports, options: CompositionOptions) {
         },
       }),
       roster: rosterMachine.provide({ actors: { sendRoster: defineSendRosterActor(shell, rosterVersions) } }),
-      jobs: jobsMachine.provide({ actors: defineJobActors(jobs, store, pause, preferredJobHost) }),
+      jobs: jobsMachine.provide({
+        delays: stretchedDelays(jobsMachine, stretch, ['jobStepMs']),
+        actors: defineJobActors(jobs, store, pause, preferredJobHost),
+      }),
       evacuation: evacuationMachine.provide({ actors: defineEvacuationActors(shell) }),
-      rollout: rolloutMachine.provide({ actors: defineRolloutActors(store, shell) }),
-      storage: storageMachine.provide({ actors: { probeStorage: defineProbeStorageActor(shell) } }),
+      rollout: rolloutMachine.provide({
+        delays: stretchedDelays(rolloutMachine, stretch, ['retryMs', 'rolloutBlockedMs', 'rolloutCheckMs', 'rolloutStepMs']),
+        actors: defineRolloutActors(store, shell),
+      }),
+      storage: storageMachine.provide({
+        delays: stretchedDelays(storageMachine, stretch, ['storageProbeEveryMs', 'storageProbeMs']),
+        actors: { probeStorage: defineProbeStorageActor(shell) },
+      }),
       snapshots: snapshotsMachine.provide({
         actors: {
           listSnapshots: defineListSnapshotsActor(shell, now),

@@ -1,6 +1,6 @@
 /** Actors that read and write the daemon's state in the infra etcd. */
 import { fromCallback, type AnyEventObject } from 'xstate';
-import { createEvent } from '../domain/events/catalog.ts';
+import { createEvent, type RegentEvent } from '../domain/events/catalog.ts';
 import { closing, jupyterPort, opening, type JupyterRoute, type OpenRoute } from '../domain/jupyter/jupyter-route.ts';
 import type { NameTable } from '../domain/containers/naming.ts';
 import type { StoredCommands } from '../domain/changes/operator-commands.ts';
@@ -12,10 +12,10 @@ import { effect } from './effect.ts';
  * Defines the actors for the daemon lease. `takeCharge` acquires the daemon lease. `watchCharge` reports its loss, even one that occurred
  * before the watch started.
  */
-export function defineDaemonLeaseActors(store: ClusterStore) {
+export function defineDaemonLeaseActors(store: ClusterStore, mayRegain = (): boolean => false) {
   let deposedBecause: string | null = null;
   let onDeposed: (why: string) => void = () => undefined;
-  let onRestored: (keys: readonly string[]) => void = () => undefined;
+  let report: (event: RegentEvent) => void = () => undefined;
   return {
     takeCharge: effect<void, Record<string, never>>((_, signal) =>
       store.takeCharge({
@@ -24,15 +24,17 @@ export function defineDaemonLeaseActors(store: ClusterStore) {
           deposedBecause = why;
           onDeposed(why);
         },
-        onRestored: (keys) => onRestored(keys),
+        onRestored: (paths) => report(createEvent('store.keys_restored', { paths })),
+        mayRegain,
+        onRegained: () => report(createEvent('daemon.lease_regained', {})),
       }),
     ),
     watchCharge: fromCallback<AnyEventObject, Record<string, never>, AnyEventObject>(({ sendBack }) => {
       onDeposed = (why) => sendBack({ type: 'daemon.deposed', why });
       if (deposedBecause !== null) onDeposed(deposedBecause);
-      onRestored = (keys) => sendBack({ type: 'decision', ...createEvent('store.keys_restored', { paths: keys }) });
+      report = (event) => sendBack({ type: 'decision', ...event });
       return () => {
-        onRestored = () => undefined;
+        report = () => undefined;
         onDeposed = () => undefined;
       };
     }),

@@ -85,6 +85,7 @@ export const statusSchema = s.object<ClusterStatus>({
       ageMs: s.number(),
     }),
   ),
+  isOverloaded: s.optional(s.boolean("Whether the daemon's host is overloaded")),
   isOnlyEtcdFull: s.optional(s.boolean("Whether etcd's full quota is the only problem")),
   management: s.optional(s.described(s.oneOf(...managementStates), 'Whether a container may be evicted')),
   backup: s.optional(backupStatus),

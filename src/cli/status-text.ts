@@ -60,12 +60,21 @@ export function statusText(report: StatusReport, verbose: boolean): string {
   return sections.flatMap((lines) => (lines.length === 0 ? [] : `${lines.join('\n')}\n`)).join('\n');
 }
 
-function warningsOf({ distrusted, starved, backup, jobs, notifyErrors = [], apiListenError }: ClusterStatus): readonly string[] {
+function warningsOf({
+  distrusted,
+  starved,
+  isOverloaded,
+  backup,
+  jobs,
+  notifyErrors = [],
+  apiListenError,
+}: ClusterStatus): readonly string[] {
   const failure = backup?.lastFailure;
   const isBackupFailing = failure != null && failure.atMs > (backup?.lastSuccess?.atMs ?? 0);
   return [
     ...distrusted,
     ...starved,
+    ...(isOverloaded === true ? ["the daemon's host is overloaded, so Regent waits longer before it replaces a container"] : []),
     ...(isBackupFailing ? [`the last backup failed: ${failure.message}`] : []),
     ...(jobs?.error == null ? [] : [`no job can start: ${jobs.error}`]),
     ...notifyErrors.map((error) => `cannot send notifications: ${error}`),

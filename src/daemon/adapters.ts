@@ -1,6 +1,7 @@
 /** Opens the daemon's connections to the infra etcd, Mesos and the containers, and loads its secrets. */
 import { openEtcdAuthority, type EtcdAuthority } from '../adapters/etcd/authority.ts';
 import { createEtcdCluster } from '../adapters/etcd/cluster.ts';
+import { readLoadCounters } from '../adapters/load-counters.ts';
 import { readMesosAccess } from '../adapters/mesos/access.ts';
 import { createMesosScheduler } from '../adapters/mesos/scheduler.ts';
 import { openAuthority, type Authority } from '../adapters/ssh/authority.ts';
@@ -9,7 +10,9 @@ import { createClusterStore } from '../adapters/store/cluster-store.ts';
 import { infraEtcdFrom } from '../adapters/store/infra-etcd.ts';
 import { snapshotKey } from '../adapters/store/key-file.ts';
 import { identityKeyOf } from '../adapters/store/login-key.ts';
+import { Slowdown } from '../domain/monitoring/host-load.ts';
 import type { ClusterContext } from '../machines/cluster/context.ts';
+import type { HostLoad } from '../ports/host-load.ts';
 import { egressInEffect, type DaemonSettings } from './settings.ts';
 import { openTokens, type Secrets, type Tokens } from './tokens.ts';
 import { createUserSecrets, type UserSecrets } from './user-secrets.ts';
@@ -19,8 +22,10 @@ const failoverTimeoutSeconds = 7 * 24 * 3600;
 
 /** With a standby, an early expiry costs little and a frozen daemon should be replaced soon. etcd grants no shorter lease. */
 const shortLeaseSeconds = 2;
+/** Without a standby, no daemon waits for the lease, so one that an overload has cost is replaced by a longer one. */
+const longLeaseSeconds = 60;
 
-export interface Adapters {
+export interface Adapters extends HostLoad {
   readonly store: ReturnType<typeof createClusterStore>;
   readonly shell: ReturnType<typeof createNodeShell>;
   readonly etcd: ReturnType<typeof createEtcdCluster>;
@@ -36,12 +41,15 @@ export interface Adapters {
 
 export async function openAdapters(settings: DaemonSettings, context: () => Pick<ClusterContext, 'names' | 'orders'>): Promise<Adapters> {
   const { name: clusterName, keyFile } = settings;
+  const slowdown = new Slowdown();
+  const { stretch } = slowdown;
   const store = createClusterStore({
     endpoints: infraEtcdFrom(settings.infraEtcd, settings),
     clusterName,
     keyFile,
+    stretch,
     hasLogins: settings.logins === true,
-    ...(settings.standbys > 0 && { leaseTtlSeconds: shortLeaseSeconds }),
+    ...(settings.standbys > 0 ? { leaseTtlSeconds: shortLeaseSeconds } : { regainedTtlSeconds: longLeaseSeconds }),
   });
   const [authority, etcdAuthority, tokens] = await Promise.all([
     openAuthority(clusterName, store),
@@ -52,6 +60,7 @@ export async function openAdapters(settings: DaemonSettings, context: () => Pick
   const userSecrets = createUserSecrets(store, tokens);
   const shell = createNodeShell({
     clusterName,
+    stretch,
     names: () => context().names,
     egress: () => egressInEffect(settings, context().orders),
     isRouted: settings.egressMode === 'routed',
@@ -86,5 +95,17 @@ export async function openAdapters(settings: DaemonSettings, context: () => Pick
       capabilities: [{ type: 'MULTI_ROLE' }, { type: 'PARTITION_AWARE' }, { type: 'RESERVATION_REFINEMENT' }],
     },
   });
-  return { store, shell, etcd: createEtcdCluster(etcdAuthority), scheduler, authority, etcdAuthority, secrets, tokens, userSecrets };
+  return {
+    store,
+    shell,
+    etcd: createEtcdCluster(etcdAuthority, stretch),
+    scheduler,
+    slowdown,
+    readLoad: readLoadCounters,
+    authority,
+    etcdAuthority,
+    secrets,
+    tokens,
+    userSecrets,
+  };
 }

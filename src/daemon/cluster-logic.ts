@@ -72,8 +72,11 @@ export function createClusterActor(settings: DaemonSettings, adapters: Adapters,
         const atMs = Date.now();
         hooks.onEtcdRestored({ ...seed, atMs, ageMs: seed.snapshot === null ? 0 : Math.max(0, atMs - Date.parse(seed.snapshot.takenAt)) });
       },
-      jobs: createJobStore(shell.askJobs, store),
+      jobs: createJobStore(shell.askJobs, store, adapters.slowdown.stretch),
       preferredJobHost: () => (settings.keepsJobsWithJupyter === true ? actor.getSnapshot().context.exposed.container : null),
+      readLoad: adapters.readLoad,
+      slowdown: adapters.slowdown,
+      mayRegainLease: settings.mayRegainLease === true,
       random: Math.random,
       now: Date.now,
       pause: (ms, signal) => delay(ms, undefined, { signal }),

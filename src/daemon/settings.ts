@@ -10,6 +10,8 @@ export interface GivenSettings extends Settings {
   readonly isInspectorTunnelled?: boolean;
   /** Whether jobs prefer Jupyter's container, because a failure can make another host read old files. */
   readonly keepsJobsWithJupyter?: boolean;
+  /** Whether a lease that expires during an overload is acquired again. Under `run`, the operator's supervisor expects an exit. */
+  readonly mayRegainLease?: boolean;
 }
 
 export type DaemonSettings = Omit<GivenSettings, RequiredKey> & { readonly [K in RequiredKey]: NonNullable<Settings[K]> };

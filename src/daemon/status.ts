@@ -58,6 +58,7 @@ export function statusOf(daemon: DaemonContext): ClusterStatus {
     starved: containers.flatMap(({ name, taskId, cpuWaitMsPerS }) =>
       cpuWaitMsPerS === undefined ? [] : starvationMessage(name ?? taskId, cpuWaitMsPerS),
     ),
+    isOverloaded: snapshot.context.isOverloaded,
     inspector: daemon.inspector.address(),
     memoryBytes: process.memoryUsage.rss(),
     pid: process.pid,

@@ -30,7 +30,8 @@ export const clusterMachine = chart.createMachine({
   id: 'cluster',
   context: ({ input }) => initialContext(input),
   initial: 'takingCharge',
-  on: { decision: { actions: withEvent('forwardReport') } },
+  invoke: { id: 'load', src: 'load', onError: exitOnFailure('load', '.deposed') },
+  on: { decision: { actions: withEvent('forwardReport') }, 'load.changed': { actions: withEvent('noteLoad') } },
   states: {
     takingCharge: {
       meta: labels.takingCharge,
@@ -144,7 +145,9 @@ export const clusterMachine = chart.createMachine({
         },
         'container.died': { actions: [withEvent('notifyJupyterDied'), withEvent('triggerElection')] },
         // Evict only if the other members form a quorum. If they are unresponsive too, the daemon itself may be partitioned.
-        'container.silent': { guard: withEvent('hasQuorumWithout'), actions: withEvent('condemn') },
+        'container.silent': [{ guard: withEvent('mayBeSlow') }, { guard: withEvent('hasQuorumWithout'), actions: withEvent('condemn') }],
+        'container.slow': { actions: withEvent('noteSlow') },
+        'load.changed': { actions: [withEvent('noteLoad'), withEvent('forwardLoad'), 'broadcast', 'trackSuspects'] },
         'container.doubtful': { actions: withEvent('reconcileTask') },
         'offer.unused': { actions: withEvent('returnOffer') },
         'offer.rescinded': { actions: { type: 'dropOffers', params: ({ event }) => ({ offerId: event.offerId }) } },
@@ -171,7 +174,8 @@ export const clusterMachine = chart.createMachine({
         'membership.bootstrap': { actions: withEvent('startInitialMembers') },
         'membership.formationFailed': { actions: withEvent('condemnFormation') },
         'member.start': { actions: withEvent('startJoiningMember') },
-        'service.condemn': { actions: withEvent('condemn') },
+        // The expiry of the serving lease fences a slow container's Jupyter, so the failover needs no eviction.
+        'service.condemn': [{ guard: withEvent('mayBeSlow') }, { actions: withEvent('condemn') }],
         'member.replace': { actions: withEvent('condemn') },
         'snapshots.kept': { actions: withEvent('noteSnapshots') },
         'etcd.snapshot': { actions: withEvent('forwardSnapshotCommand') },

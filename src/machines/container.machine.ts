@@ -3,7 +3,7 @@
  * The container then follows or leads until it is lost and replaced. The actor lives as long as the cluster, so a replacement is a new task
  * but needs no new actor id.
  */
-import { and, assign, sendTo } from 'xstate';
+import { and, assign, not, sendTo } from 'xstate';
 import { createEvent } from '../domain/events/catalog.ts';
 import { initialContext, intentOf, nodeOf, relaunchBackoffMs, type ContainerContext } from './container/context.ts';
 import { container } from './container/setup.ts';
@@ -24,12 +24,20 @@ const abandonUnconfirmed = {
   },
 } as const;
 
+const launchTimedOut = {
+  target: '#condemned',
+  actions: { type: 'noteReason', params: { why: `Mesos did not start it within ${limits.launchMs / 1_000} s` } },
+} as const;
+
 export const containerMachine = container.createMachine({
   id: 'container',
   context: ({ input }) => initialContext(input),
   initial: 'deciding',
-  // A container that was unreachable at takeover is provisioned when it returns. If it is routed by then, that must not stop its Jupyter.
-  on: { 'jupyter.exposed': { actions: assign({ keepsJupyter: true }) } },
+  on: {
+    // A container that was unreachable at takeover is provisioned when it returns. If it is routed by then, that must not stop its Jupyter.
+    'jupyter.exposed': { actions: assign({ keepsJupyter: true }) },
+    'load.changed': { actions: assign({ isOverloaded: ({ event }) => event.isOverloaded }) },
+  },
   states: {
     deciding: { always: [{ guard: 'isAdopted', target: 'adopting' }, { target: 'wanted' }] },
 
@@ -108,6 +116,11 @@ export const containerMachine = container.createMachine({
         // Ignore TASK_UNKNOWN here: it may answer a reconciliation from before the ACCEPT. The launch deadline catches a task that is
         // really lost.
         accepted: {},
+        late: {
+          description: 'The deadline has passed on an overloaded host, where another launch would be just as slow.',
+          entry: 'reconcileTask',
+          always: { guard: not('isOverloaded'), ...launchTimedOut },
+        },
         doubtful: {
           meta: labels.doubtful,
           description: "A failed ACCEPT may still have arrived. Only the task's status settles it.",
@@ -129,7 +142,7 @@ export const containerMachine = container.createMachine({
         'framework.removed': { target: 'ending', actions: withEvent('noteReason') },
         condemn: { target: '#condemned', actions: withEvent('noteReason') },
       },
-      after: { launchMs: { target: 'condemned', actions: assign({ why: `Mesos did not start it within ${limits.launchMs / 1_000} s` }) } },
+      after: { launchMs: [{ guard: 'isOverloaded', target: '.late' }, launchTimedOut] },
     },
 
     adopting: {
@@ -165,7 +178,7 @@ export const containerMachine = container.createMachine({
 
     alive: {
       // Reset the failures from before the agent became unreachable.
-      entry: assign({ attempts: 0, why: '', cpuWaitMsPerS: null }),
+      entry: [assign({ attempts: 0, why: '' }), { type: 'noteCpuWait', params: { waitMsPerS: null } }],
       initial: 'provisioning',
       exit: assign({ kernels: null }),
       invoke: {
@@ -183,7 +196,7 @@ export const containerMachine = container.createMachine({
         ],
         'framework.removed': { target: 'ending', actions: withEvent('noteReason') },
         condemn: { target: '#condemned', actions: withEvent('noteReason') },
-        'node.silent': { actions: { type: 'reportUnresponsive', params: ({ event }) => ({ why: event.why }) } },
+        'node.silent': { actions: withEvent('reportUnresponsive') },
         'service.died': [
           { guard: withEvent('isRequestedExit') },
           { actions: { type: 'reportDeath', params: ({ event }) => ({ service: event.service }) } },
@@ -241,7 +254,10 @@ export const containerMachine = container.createMachine({
             },
           },
         },
-        provisioningAgain: retryState([{ guard: 'canTryAgain', target: 'provisioning' }, { target: '#condemned' }], labels.provisioning),
+        provisioningAgain: {
+          entry: 'excuseAttempt',
+          ...retryState([{ guard: 'canTryAgain', target: 'provisioning' }, { target: '#condemned' }], labels.provisioning),
+        },
         pinned: {
           meta: labels.pinned,
           description: 'Address and host key are stored before the container joins etcd.',
@@ -313,16 +329,22 @@ export const containerMachine = container.createMachine({
                 },
               },
             },
-            startingAgain: retryState([{ guard: 'canTryAgain', target: 'starting' }, { target: '#condemned' }], labels.startingEtcd),
+            startingAgain: {
+              entry: 'excuseAttempt',
+              ...retryState([{ guard: 'canTryAgain', target: 'starting' }, { target: '#condemned' }], labels.startingEtcd),
+            },
             catchingUp: {
               meta: labels.catchingUp,
               // A new daemon may repeat the start command. Starting etcd is idempotent.
               on: { 'etcd.start': { target: 'starting', actions: withEvent('noteStart') } },
               after: {
-                joinMs: {
-                  target: '#condemned',
-                  actions: assign({ why: `its etcd member did not become a voter within ${limits.joinMs / 1_000} s` }),
-                },
+                joinMs: [
+                  { guard: 'isOverloaded', target: 'catchingUp', reenter: true },
+                  {
+                    target: '#condemned',
+                    actions: assign({ why: `its etcd member did not become a voter within ${limits.joinMs / 1_000} s` }),
+                  },
+                ],
               },
             },
           },

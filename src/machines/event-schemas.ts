@@ -17,10 +17,12 @@ import type {
   ClusterToWatch,
   ContainerToNodeWatch,
   NodeWatchToContainer,
+  PressureMeasured,
 } from './events.ts';
 
 type KnownEvent =
   | ClusterEvent
+  | PressureMeasured
   | ClusterToContainer
   | ClusterToGateway
   | ClusterToMembership
@@ -43,7 +45,7 @@ type Fields = {
       'cluster.tearDown' | `rollout.${string}` | 'daemon.logLevel' | 'daemon.egress' | 'kernels.place'
     >
   ]: {
-    readonly [Field in Exclude<keyof Event, 'type' | 'cause' | 'spec' | 'kernelWaitMs' | 'isUrgent'>]: object;
+    readonly [Field in Exclude<keyof Event, 'type' | 'cause' | 'spec' | 'kernelWaitMs' | 'isUrgent' | 'isOverdue' | 'forMs'>]: object;
   };
 };
 
@@ -113,6 +115,7 @@ const fields: Fields = {
   'container.doubtful': { taskId: text, agentId: text, offerId: orNull(text) },
   'container.gone': { taskId: text },
   'containers.spread': {},
+  'container.slow': { taskId: text, isSlow: flag },
   'container.silent': { taskId: text, why: text },
   'cpu.short': { waitMsPerS: orNull(amount) },
   'daemon.deposed': { why: text },
@@ -143,6 +146,7 @@ const fields: Fields = {
   'leader.silent': { memberId: text },
   'leader.switchover': { taskId: orNull(text), why: text },
   'leader.vanished': { why: text },
+  'load.changed': { isOverloaded: flag },
   'member.joined': {},
   'member.removed': {},
   'member.replace': { taskId: text, why: text },
@@ -187,6 +191,7 @@ const fields: Fields = {
   'offers.received': { offers: list(offer) },
   'offers.revive': {},
   'offers.suppress': {},
+  'pressure.measured': { resource: oneOf('cpu', 'disk'), waitMsPerS: amount, isSevere: flag },
   'quorum.lost': {},
   'roster.changed': {
     roster: record({ placement: oneOf(...kernelPlacements), hosts: list(record({ taskId: text, address: text, accepts: flag })) }),
@@ -210,7 +215,12 @@ const fields: Fields = {
   'tasks.reconcile': { tasks: list(record({ taskId: text, agentId: text })) },
 };
 
-const optionalFields: Readonly<Record<string, Readonly<Record<string, object>>>> = { condemn: { cause: oneOf(...removalCauses) } };
+const optionalFields: Readonly<Record<string, Readonly<Record<string, object>>>> = {
+  condemn: { cause: oneOf(...removalCauses) },
+  'container.silent': { isOverdue: flag },
+  'member.unresponsive': { forMs: count },
+  'node.silent': { isOverdue: flag },
+};
 
 /** The schemas, by event type. */
 export const eventSchemas: Readonly<Record<string, object>> = Object.fromEntries(

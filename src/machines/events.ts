@@ -10,16 +10,23 @@ import type { SnapshotCommand } from '../domain/changes/operator-commands.ts';
 import type { ContainerSpec } from '../domain/containers/container-spec.ts';
 import type { Rollout, RolloutView } from '../domain/changes/rollout.ts';
 import type { Snapshot } from '../domain/etcd/snapshots.ts';
+import type { Pressure } from '../domain/monitoring/host-load.ts';
 
 /** An entry for the event log, which the root emits. Statecharts send a full `Reported`; the inspector's control may send only text. */
 type Decided = { type: 'decision'; sentence: string };
+
+export type PressureMeasured = { type: 'pressure.measured' } & Pressure;
+/** Load → cluster → container. */
+export type LoadChanged = { type: 'load.changed'; isOverloaded: boolean };
 
 /** Container → cluster. */
 export type ContainerToCluster =
   | { type: 'container.changed'; report: ContainerReport }
   | { type: 'container.died'; taskId: string; service: string }
-  /** The task runs, but its health checks keep failing. */
-  | { type: 'container.silent'; taskId: string; why: string }
+  /** The task runs, but its health checks keep failing. They are overdue after `slowHealthCheckFailures` failures. */
+  | { type: 'container.silent'; taskId: string; why: string; isOverdue?: true }
+  /** Whether its etcd waits so long for a CPU that this explains a timeout. */
+  | { type: 'container.slow'; taskId: string; isSlow: boolean }
   /** An assigned offer will not be used, and must be declined. */
   | { type: 'offer.unused'; offerId: string }
   /** Requests a reconciliation of the task. Its offer is declined, in case the launch did not consume it. */
@@ -45,7 +52,8 @@ export type ClusterToContainer =
   | { type: 'jupyter.exposed' }
   | { type: 'jupyter.withdrawn' }
   | { type: 'condemn'; why: string; cause?: RemovalCause }
-  | { type: 'kill.granted' };
+  | { type: 'kill.granted' }
+  | LoadChanged;
 
 /** Container → node watch. */
 export type ContainerToNodeWatch = { type: 'jupyter.allowed' } | { type: 'jupyter.forbidden' };
@@ -57,7 +65,7 @@ export type NodeWatchToContainer =
   | { type: 'kernels.listed'; kernels: readonly Kernel[] }
   /** Its etcd is starved of CPU. `waitMsPerS` is `null` once it has recovered. */
   | { type: 'cpu.short'; waitMsPerS: number | null }
-  | { type: 'node.silent'; why: string };
+  | { type: 'node.silent'; why: string; isOverdue?: true };
 
 /** Mesos session → cluster. */
 export type SessionToCluster =

@@ -285,3 +285,8 @@ export const notificationsLabels = {
   idle: stable('nothing due', 'idle'),
   failed: waiting('cannot notify', 'the outbox and the list of destinations to be usable', seeNotifyErrors),
 } as const satisfies LabelsByState;
+
+export const loadLabels = {
+  normal: stable('load is normal'),
+  overloaded: waiting('host overloaded', "the load on the daemon's host to fall", "Reduce the host's CPU or disk load."),
+} satisfies LabelsByState;

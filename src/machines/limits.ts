@@ -137,11 +137,27 @@ export const limits = {
   healthCheckTimeoutMs: 8_000,
   /** Consecutive failed health checks before the container counts as unresponsive. */
   healthCheckFailures: 3,
+  /** Consecutive failed health checks after which slowness no longer excuses a container. */
+  slowHealthCheckFailures: 60,
   /**
    * The milliseconds per second that all threads of a container's etcd may wait for a CPU in total. Above this the container counts as
    * starved, until the wait falls below half of it. A starved member sends heartbeats late, which causes spurious elections.
    */
   starvedMsPerS: 200,
+  /** If a container's etcd last waited this much for a CPU, it may be unresponsive for `starvedGraceMs` before it is evicted. */
+  severelyStarvedMsPerS: 1_000,
+  starvedGraceMs: 60_000,
+
+  /** Interval between measurements of the load on the daemon's host. */
+  loadSampleMs: 2_000,
+  /** An overload ends after this long without pressure. */
+  overloadHoldMs: 15_000,
+  /** An overload is reported only if the previous one ended at least this long ago. */
+  overloadWarnAgainMs: 600_000,
+  /** The factor by which an overload stretches timeouts and poll intervals. */
+  overloadStretch: 10,
+  /** During an overload, how long a container may fail continuously before it is evicted, or etcd before its quorum counts as lost. */
+  overloadGraceMs: 900_000,
 
   publishNamesMs: 10_000,
   /** During a failover, the longest delay of new hosts tables, and the delay of the replacement launch. Both leave the CPU to Jupyter. */

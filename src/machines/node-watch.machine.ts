@@ -41,12 +41,16 @@ export const nodeWatchMachine = setup({
   },
   actions: {
     forward: sendParent((_, event: NodeWatchToContainer) => event),
-    notifyUnresponsive: sendParent((_, params: { why: string }): NodeWatchToContainer => ({ type: 'node.silent', ...params })),
+    notifyUnresponsive: sendParent(({ context }, { why }: { why: string }): NodeWatchToContainer => ({
+      type: 'node.silent',
+      why,
+      ...(context.failures >= limits.slowHealthCheckFailures && { isOverdue: true }),
+    })),
     notifyCpuWait: sendParent((_, params: { waitMsPerS: number | null }): NodeWatchToContainer => ({ type: 'cpu.short', ...params })),
     noteFailure: assign({ failures: ({ context }) => context.failures + 1 }),
   },
   guards: {
-    hasFailedOften: ({ context }) => context.failures + 1 >= limits.healthCheckFailures,
+    hasFailedOften: ({ context }) => (context.failures + 1) % limits.healthCheckFailures === 0,
     isStarved: (_, { cpuWaitMsPerS }: NodeCheckResult) => (cpuWaitMsPerS ?? 0) > limits.starvedMsPerS,
     hasRecovered: (_, { cpuWaitMsPerS }: NodeCheckResult) => (cpuWaitMsPerS ?? 0) < limits.starvedMsPerS / 2,
   },
@@ -102,7 +106,7 @@ export const nodeWatchMachine = setup({
               {
                 guard: 'hasFailedOften',
                 target: 'pausing',
-                actions: [assign({ failures: 0 }), { type: 'notifyUnresponsive', params: ({ event }) => ({ why: reasonOf(event.error) }) }],
+                actions: ['noteFailure', { type: 'notifyUnresponsive', params: ({ event }) => ({ why: reasonOf(event.error) }) }],
               },
               { target: 'pausingBriefly', actions: 'noteFailure' },
             ],
@@ -112,7 +116,7 @@ export const nodeWatchMachine = setup({
               {
                 guard: 'hasFailedOften',
                 target: 'pausing',
-                actions: [assign({ failures: 0 }), { type: 'notifyUnresponsive', params: { why: 'it does not answer in time' } }],
+                actions: ['noteFailure', { type: 'notifyUnresponsive', params: { why: 'it does not answer in time' } }],
               },
               { target: 'pausingBriefly', actions: 'noteFailure' },
             ],

@@ -52,6 +52,12 @@ export interface ClusterStore {
     onDeposed: (why: string) => void;
     /** Called after restoring keys of the cluster that another program deleted or corrupted. */
     onRestored?: (keys: readonly string[]) => void;
+    /**
+     * While this holds, an expired lease is acquired again instead of being reported. The daemon cannot act meanwhile. It is still deposed
+     * if another daemon has been active since, because what it knows may then be stale.
+     */
+    mayRegain?: () => boolean;
+    onRegained?: () => void;
   }): Promise<void>;
   /**
    * Whether this daemon's lease is certainly still valid, so that no other daemon is active. It uses only the local clock, and turns false

@@ -24,6 +24,8 @@ export interface SimContainer {
   readonly image: string;
   alive: boolean;
   frozen: boolean;
+  /** What a health check measures for its etcd. */
+  cpuWaitMsPerS: number;
   sshdRuns: boolean;
   /** Whether sshd accepts new connections. */
   letsIn: boolean;
@@ -176,6 +178,7 @@ export class SimContainers {
       image,
       alive: true,
       frozen: false,
+      cpuWaitMsPerS: 0,
       sshdRuns: false,
       letsIn: true,
       trusted: false,
@@ -441,8 +444,7 @@ export class SimContainers {
           container.letsIn = true;
           container.trusted = true;
           if (this.#etcd.isLost(container.taskId)) throw new RegentError('REGENT_NODE_FAILED', 'its etcd follows no leader');
-          // CPU contention is not simulated.
-          return { cpuWaitMsPerS: 0 };
+          return { cpuWaitMsPerS: container.cpuWaitMsPerS };
         }),
       watch: (node, onEvent) => {
         const container = this.all.get(node.taskId);

@@ -5,6 +5,7 @@ import { createEvent, type RegentEvent } from '../domain/events/catalog.ts';
 import type { KernelPlacement } from '../domain/jupyter/kernels.ts';
 import type { OnQuorumLoss } from '../domain/etcd/quorum-recovery.ts';
 import type { ContainerSpec } from '../domain/containers/container-spec.ts';
+import { Slowdown, type LoadCounters } from '../domain/monitoring/host-load.ts';
 import type { JobStore } from '../ports/job-store.ts';
 import type { Ports } from '../ports/ports.ts';
 import type { Network, Place } from './network.ts';
@@ -19,6 +20,7 @@ export interface DaemonRules {
   /** Creates the ports of the daemon at this place. */
   readonly ports: (place: Place) => Ports;
   readonly jobs: (place: Place) => JobStore;
+  readonly readLoad: () => LoadCounters;
   readonly decided: (place: Place, event: RegentEvent) => void;
   readonly failed: (place: Place, error: unknown) => void;
   /** Called when a daemon has exited or was killed. */
@@ -90,6 +92,9 @@ export class SimDaemons {
       tuning: { heartbeatMs: 90, electionMs: 540, etcdFsync: 'auto' },
       jobs: this.#rules.jobs(place),
       pause: (ms) => new Promise((resolve) => clock.setTimeout(() => resolve(null), ms)),
+      readLoad: this.#rules.readLoad,
+      slowdown: new Slowdown(),
+      mayRegainLease: true,
       now: () => this.#clock.now(),
     });
     const actor: ClusterActor = createActor(machine, {

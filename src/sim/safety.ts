@@ -110,12 +110,13 @@ export class SafetyChecker {
 
   /** Checks that the remaining voters still form a quorum after a daemon kills this container. */
   kill(place: Place, taskId: string): void {
-    const { clock, containers, etcd, lastFaultMs, name } = this.#world;
+    const { clock, containers, etcd, lastFaultMs, name, slowHost } = this.#world;
     const voters = etcd.voters(name);
     this.#doomed.add(taskId);
     if (this.#givenUp.has(taskId)) this.#strays.add(taskId);
     if (voters?.includes(taskId) !== true || !etcd.runs(taskId)) return;
-    const left = voters.filter((voter) => voter !== taskId && etcd.runs(voter) && containers.all.get(voter)?.frozen === false);
+    const isWorking = (voter: string): boolean => containers.all.get(voter)?.frozen === false || slowHost.isStalled(voter);
+    const left = voters.filter((voter) => voter !== taskId && etcd.runs(voter) && isWorking(voter));
     if (left.length >= quorum(voters.length)) return;
     // The daemon could not have detected so recent a fault when it decided to kill.
     if (clock.now() - lastFaultMs <= detectionDelayMs) return;

@@ -25,11 +25,14 @@ const callTimeoutMs = 2_000;
 interface Lease {
   readonly holder: Place;
   readonly revision: number;
+  readonly ttlMs: number;
   untilMs: number;
 }
 
 export interface StoreRules {
   readonly daemonLeaseMs: number;
+  /** The length of a lease that replaces an expired one. Default: `daemonLeaseMs`. */
+  readonly regainedLeaseMs?: number;
   readonly intentDeleted: (taskId: string) => void;
 }
 
@@ -58,6 +61,8 @@ export class SimStore {
   confirmedEpoch = 0;
   readonly #secrets = new Map<string, string>();
   #lease: Lease | null = null;
+  /** The daemon that was active last. */
+  #lastActive: Place | null = null;
   #revision = 0;
   #leasesGranted = 0;
 
@@ -140,13 +145,14 @@ export class SimStore {
   elect(electionMs: number): void {
     const fromMs = this.#clock.now() + electionMs + leaseExtensionMs;
     for (const lease of this.#leases.keys()) if (this.#lives(lease)) this.#leases.set(lease, fromMs + gatewayLeaseMs);
-    if (this.#lease !== null && this.inCharge !== null) this.#lease.untilMs = fromMs + this.#rules.daemonLeaseMs;
+    if (this.#lease !== null && this.inCharge !== null) this.#lease.untilMs = fromMs + this.#lease.ttlMs;
     this.#network.freeze(storePlace);
     this.#clock.setTimeout(() => this.#network.wake(storePlace), electionMs);
   }
 
   port(from: Place): ClusterStore {
-    const leaseMs = this.#rules.daemonLeaseMs;
+    const { daemonLeaseMs, regainedLeaseMs = daemonLeaseMs } = this.#rules;
+    let leaseMs = daemonLeaseMs;
     let lease: Lease | null = null;
     let aliveUntilMs = 0;
     let isClosed = false;
@@ -162,18 +168,33 @@ export class SimStore {
         this.#revision += 1;
         this.#changed();
       });
-    const take = async (): Promise<boolean> => {
+    const take = async (isFree = (): boolean => this.inCharge === null): Promise<boolean> => {
       const requestedAtMs = clock.now();
       const taken = await call(() => {
-        if (this.inCharge !== null) return false;
-        this.#lease = { holder: from, revision: ++this.#revision, untilMs: this.#clock.now() + leaseMs };
+        if (!isFree()) return false;
+        this.#lastActive = from;
+        this.#lease = { holder: from, revision: ++this.#revision, ttlMs: leaseMs, untilMs: this.#clock.now() + leaseMs };
         lease = this.#lease;
         return true;
       });
       if (taken) aliveUntilMs = requestedAtMs + leaseMs;
       return taken;
     };
-    const keepAlive = (onDeposed: (why: string) => void): void => {
+    const keepAlive = (callbacks: Parameters<ClusterStore['takeCharge']>[0]): void => {
+      const expire = (why: string): void => {
+        if (isClosed) return;
+        if (callbacks.mayRegain?.() !== true) return callbacks.onDeposed(why);
+        aliveUntilMs = 0;
+        leaseMs = regainedLeaseMs;
+        take(() => !isClosed && this.#lastActive === from).then(
+          (isTaken) => {
+            if (!isTaken) return callbacks.onDeposed(why);
+            keepAlive(callbacks);
+            callbacks.onRegained?.();
+          },
+          () => expire(why),
+        );
+      };
       const renew = (): void => {
         if (isClosed) return;
         const requestedAtMs = clock.now();
@@ -186,27 +207,27 @@ export class SimStore {
             if (isClosed) return;
             if (!kept) {
               lease = null;
-              return onDeposed('the lease expired');
+              return expire('the lease expired');
             }
             aliveUntilMs = requestedAtMs + leaseMs;
-            clock.setTimeout(renew, leaseMs / 3);
+            clock.setTimeout(renew, daemonLeaseMs / 3);
           },
           () => {
             if (isClosed) return;
-            if (clock.now() > aliveUntilMs) onDeposed('the infra etcd was away for longer than the lease lasts');
-            else clock.setTimeout(renew, leaseMs / 6);
+            if (clock.now() > aliveUntilMs) expire('the infra etcd was away for longer than the lease lasts');
+            else clock.setTimeout(renew, daemonLeaseMs / 6);
           },
         );
       };
-      clock.setTimeout(renew, leaseMs / 3);
+      clock.setTimeout(renew, daemonLeaseMs / 3);
     };
     return {
-      takeCharge: async ({ signal, onDeposed }) => {
+      takeCharge: async (callbacks) => {
         while (!(await take())) {
           await new Promise<void>((resolve) => clock.setTimeout(resolve, 200));
-          signal.throwIfAborted();
+          callbacks.signal.throwIfAborted();
         }
-        keepAlive(onDeposed);
+        keepAlive(callbacks);
       },
       holdsLease: () => lease !== null && clock.now() < aliveUntilMs - leaseMs / 10,
       load: () =>

@@ -21,6 +21,7 @@ import { masterPlace, type SimMesos } from './mesos.ts';
 import type { Network, Place } from './network.ts';
 import { SafetyChecker } from './safety.ts';
 import type { Random } from './random.ts';
+import { SlowHost } from './slow-host.ts';
 import { SimStore } from './store.ts';
 import { SimUser } from './user.ts';
 import type { VirtualClock } from './virtual-clock.ts';
@@ -79,6 +80,7 @@ export class SimWorld {
   readonly jobs: SimJobs;
   readonly etcdClients: SimEtcdClients;
   readonly safety = new SafetyChecker(this, (sentence) => this.#violated(sentence));
+  readonly slowHost = new SlowHost(this);
   /** The agents whose disk is full, each with the containers that filled it. */
   readonly fullDisks = new Map<Place, readonly string[]>();
   /** The operator's desired settings. Commands are repeated until the infra etcd has stored them. */
@@ -136,6 +138,7 @@ export class SimWorld {
     });
     this.store = new SimStore(this.clock, this.network, {
       daemonLeaseMs: standbys > 0 ? 2_000 : 5_000,
+      ...(standbys === 0 && { regainedLeaseMs: 60_000 }),
       intentDeleted: (taskId) => this.safety.forgotten(taskId),
     });
     // Only an additional cluster needs a prefix for its place names.
@@ -167,9 +170,11 @@ export class SimWorld {
         });
       },
       jobs: (place) => this.jobs.store.port(place),
+      readLoad: () => this.slowHost.counters(),
       decided: (place, event) => {
         this.log(place, event.sentence, { event });
         this.safety.said(place, event);
+        if (this.slowHost.isViolatedBy(event)) this.#violated(`the host is only slow, but ${place} reports: ${event.sentence}`);
         if (event.code === 'quorum.recovered' || event.code === 'etcd.all_members_lost') this.#isLossAccepted = false;
       },
       failed: (place, error) => this.#violated(`the statechart of ${place} failed: ${String(error)}`),
@@ -287,6 +292,7 @@ export class SimWorld {
   healAll(): void {
     this.give(defaultCommands);
     this.daemons.disarm();
+    this.slowHost.end();
     this.fullDisks.clear();
     this.network.healAll();
     this.containers.flaky = 0;

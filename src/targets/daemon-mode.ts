@@ -46,7 +46,7 @@ async function localMode(settings: GivenSettings): Promise<DaemonMode> {
   features.push(loginKeyDelivery(loginKeyPath(settings.name), 0o600));
   // The upkeep service's guard sees only Docker's containers.
   if (settings.containerizer === 'mesos') features.push((await import('../daemon/features/disk-guard.ts')).diskGuard);
-  return { settings, features };
+  return { settings: { ...settings, mayRegainLease: true }, features };
 }
 
 async function serversMode(settings: GivenSettings): Promise<DaemonMode> {
@@ -65,7 +65,10 @@ async function serversMode(settings: GivenSettings): Promise<DaemonMode> {
   ];
   await awaitInfraEtcd(settings.infraEtcd);
   const keepsJobsWithJupyter = settings.kernels !== 'spread';
-  return { settings: { ...settings, keepsJobsWithJupyter, isInspectorTunnelled: settings.inspect.startsWith('127.') }, features };
+  return {
+    settings: { ...settings, mayRegainLease: true, keepsJobsWithJupyter, isInspectorTunnelled: settings.inspect.startsWith('127.') },
+    features,
+  };
 }
 
 async function externalMode(settings: GivenSettings, isEgressGiven: boolean): Promise<DaemonMode> {

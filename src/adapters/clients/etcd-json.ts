@@ -151,10 +151,15 @@ const toKeyValue = (raw: RawKeyValue): KeyValue => ({
 /**
  * Creates a client for etcd's JSON gateway.
  * @param servers tried in turn if one does not respond, also for watches
- * @param timeoutMs timeout of a call at one endpoint
+ * @param timeoutMs timeout of a call at one endpoint, before `stretch` is applied
  * @param checkWatchMs interval of the check that a watch has missed nothing
  */
-export function createEtcdJsonClient(servers: EtcdServers, timeoutMs = 5_000, checkWatchMs = 5_000): EtcdJsonClient {
+export function createEtcdJsonClient(
+  servers: EtcdServers,
+  timeoutMs = 5_000,
+  checkWatchMs = 5_000,
+  stretch = (ms: number): number => ms,
+): EtcdJsonClient {
   const endpoints = endpointsOf(servers);
   const members = new EtcdEndpoints(endpoints, requesterOf(accessOf(servers)));
 
@@ -163,7 +168,7 @@ export function createEtcdJsonClient(servers: EtcdServers, timeoutMs = 5_000, ch
   let headers: OutgoingHttpHeaders = {};
   let loggedIn: Promise<void> | null = null;
   const logInOnce = (endpoint: string, file: string): Promise<void> =>
-    (loggedIn ??= logIn(members.requester(endpoint), endpoint, file, timeoutMs).then(
+    (loggedIn ??= logIn(members.requester(endpoint), endpoint, file, stretch(timeoutMs)).then(
       (authorization) => void (headers = authorization),
       (error: unknown) => {
         loggedIn = null;
@@ -173,15 +178,15 @@ export function createEtcdJsonClient(servers: EtcdServers, timeoutMs = 5_000, ch
 
   async function callMember(endpoint: string, path: string, body: unknown): Promise<Record<string, unknown>> {
     const send = members.requester(endpoint);
-    if (login === undefined) return post(send, endpoint, path, body, timeoutMs);
+    if (login === undefined) return post(send, endpoint, path, body, stretch(timeoutMs));
     await logInOnce(endpoint, login);
     try {
-      return await post(send, endpoint, path, body, timeoutMs, headers);
+      return await post(send, endpoint, path, body, stretch(timeoutMs), headers);
     } catch (error) {
       if (!(error instanceof EtcdError) || !needsNewToken.test(error.refusal ?? '')) throw error;
       loggedIn = null;
       await logInOnce(endpoint, login);
-      return post(send, endpoint, path, body, timeoutMs, headers);
+      return post(send, endpoint, path, body, stretch(timeoutMs), headers);
     }
   }
 

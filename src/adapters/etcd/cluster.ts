@@ -4,6 +4,7 @@ import { RegentError } from '../../domain/errors.ts';
 import type { MemberStatus } from '../../domain/etcd/leadership.ts';
 import { clientUrlOf, type ListedMember } from '../../domain/etcd/membership.ts';
 import { servingLeaseKey } from '../../domain/jupyter/right-to-serve.ts';
+import { unstretched } from '../../domain/monitoring/host-load.ts';
 import type { EtcdCluster, EtcdEndpoint } from '../../ports/etcd-cluster.ts';
 import type { EtcdAuthority } from './authority.ts';
 import { EtcdClients } from './clients.ts';
@@ -21,10 +22,10 @@ const retryableErrors = /unhealthy cluster|can only promote|too many learner|not
 
 const next = 'Check that the containers are running: `./regent status`.';
 
-export function createEtcdCluster(members: Pick<EtcdAuthority, 'issueClient'>): EtcdCluster {
+export function createEtcdCluster(members: Pick<EtcdAuthority, 'issueClient'>, stretch = unstretched): EtcdCluster {
   const clients = new EtcdClients(members);
 
-  const shortDeadline = (): { deadline: number } => ({ deadline: Date.now() + membershipTimeoutMs });
+  const shortDeadline = (): { deadline: number } => ({ deadline: Date.now() + stretch(membershipTimeoutMs) });
 
   /**
    * Tries the endpoints in order until one succeeds. A retryable refusal is thrown at once. The caller names the operation in its error.

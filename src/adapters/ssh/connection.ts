@@ -4,6 +4,7 @@ import { connect as connectSocket, type Socket } from 'node:net';
 import { StringDecoder } from 'node:string_decoder';
 import { Client, type ClientChannel } from 'ssh2';
 import { RegentError, errorMessageOf } from '../../domain/errors.ts';
+import { unstretched, type Stretch } from '../../domain/monitoring/host-load.ts';
 import { createLines } from '../lines.ts';
 
 export interface SshResult {
@@ -20,6 +21,8 @@ export interface SshOptions {
   readonly privateKeys: readonly string[];
   /** The expected host key. `null` accepts any key, which the caller then pins. */
   readonly fingerprint: string | null;
+  /** Applies to the timeouts of the handshake and of keepalives. */
+  readonly stretch?: Stretch;
 }
 
 export interface SshConnection {
@@ -47,6 +50,8 @@ const longestAnswer = 1024 * 1024;
 const maxLineLength = 16 * 1024;
 /** Rate limit for a followed log, a few hundred lines a second. The rest stays in its file, so that a flood cannot stall the daemon. */
 const followedBytesPerSecond = 16 * 1024;
+const keepaliveMs = 2_000;
+const maxSilenceMs = 6_000;
 
 /** ssh2 writes each packet in three parts. The socket is corked until the next tick, so that they are sent together. */
 function openSocket({ host, port }: SshOptions): Socket {
@@ -64,10 +69,23 @@ function openSocket({ host, port }: SshOptions): Socket {
   return socket;
 }
 
+/** Closes a connection whose peer answers no keepalive. It counts checks, not time, so a pause of this process does not count. */
+function closeWhenSilent(socket: Socket, stretch: Stretch): void {
+  let [bytesRead, silentMs] = [0, 0];
+  const timer = setInterval(() => {
+    silentMs = socket.bytesRead === bytesRead ? silentMs + keepaliveMs : 0;
+    ({ bytesRead } = socket);
+    if (silentMs >= stretch(maxSilenceMs)) socket.destroy(new Error('Keepalive timeout'));
+  }, keepaliveMs).unref();
+  socket.once('close', () => clearInterval(timer));
+}
+
 /** Connects within 4 s or rejects. */
 export function connect(options: SshOptions): Promise<SshConnection> {
   return new Promise((resolve, reject) => {
+    const { stretch = unstretched } = options;
     const client = new Client();
+    const socket = openSocket(options);
     const listeners: ((why: string) => void)[] = [];
     let seen = '';
     let isOpen = false;
@@ -79,6 +97,7 @@ export function connect(options: SshOptions): Promise<SshConnection> {
     };
     client.on('ready', () => {
       isOpen = true;
+      closeWhenSilent(socket, stretch);
       resolve(connection);
     });
     client.on('error', (error) => {
@@ -111,13 +130,13 @@ export function connect(options: SshOptions): Promise<SshConnection> {
       close: () => void client.end(),
     };
     client.connect({
-      sock: openSocket(options),
+      sock: socket,
       username: options.username,
       authHandler: options.privateKeys.map((key) => ({ type: 'publickey', username: options.username, key })),
-      readyTimeout: 4_000,
-      // An unreachable peer is detected after 3 × 2 s.
-      keepaliveInterval: 2_000,
-      keepaliveCountMax: 3,
+      readyTimeout: stretch(4_000),
+      keepaliveInterval: keepaliveMs,
+      // ssh2's own limit cannot follow the load.
+      keepaliveCountMax: Infinity,
       hostVerifier: (key: Buffer) => {
         seen = `SHA256:${createHash('sha256').update(key).digest('base64').replace(/=+$/, '')}`;
         return options.fingerprint === null || options.fingerprint === seen;

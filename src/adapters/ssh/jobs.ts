@@ -7,6 +7,7 @@ import { Ledger, damagedLedger, excessOf, parseJob, type LedgerMark } from '../.
 import type { ClusterStore } from '../../ports/cluster-store.ts';
 import type { JobStore } from '../../ports/job-store.ts';
 import type { Node } from '../../ports/node-shell.ts';
+import { unstretched } from '../../domain/monitoring/host-load.ts';
 import { isRecord, tryJson } from '../../util/json.ts';
 import { printable } from './output.ts';
 import type { ConnectionPool } from './pool.ts';
@@ -51,13 +52,13 @@ export function jobCommands(pool: ConnectionPool): { askJobs: AskJobs } {
   };
 }
 
-export function createJobStore(ask: AskJobs, secrets: Pick<ClusterStore, 'secret' | 'replaceSecret'>): JobStore {
+export function createJobStore(ask: AskJobs, secrets: Pick<ClusterStore, 'secret' | 'replaceSecret'>, stretch = unstretched): JobStore {
   return {
     nowMs: Date.now,
     read: (node, signal) => readLedger((offset) => ask(node, { op: 'read', offset }, signal)),
     append: async (node, append, signal) => void (await ask(node, { op: 'append', ...append }, signal)),
     start: async (node, order, signal) =>
-      void (await ask(node, { op: 'start', order }, AbortSignal.any([signal, AbortSignal.timeout(startTimeoutMs)]))),
+      void (await ask(node, { op: 'start', order }, AbortSignal.any([signal, AbortSignal.timeout(stretch(startTimeoutMs))]))),
     saveMark: (mark) => secrets.replaceSecret(markSecret, JSON.stringify(mark)),
 
     async readMark() {
@@ -77,7 +78,7 @@ export function createJobStore(ask: AskJobs, secrets: Pick<ClusterStore, 'secret
     },
 
     async poll(node, poll, signal) {
-      const deadline = AbortSignal.any([signal, AbortSignal.timeout(pollTimeoutMs)]);
+      const deadline = AbortSignal.any([signal, AbortSignal.timeout(stretch(pollTimeoutMs))]);
       const { runs, freeBytes } = fieldsOf(await ask(node, { op: 'poll', ...poll }, deadline));
       const reports = poll.keys.flatMap((key) =>
         Object.hasOwn(fieldsOf(runs), key) ? [[key, reportOf(fieldsOf(runs)[key])] as const] : [],

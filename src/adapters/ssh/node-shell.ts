@@ -1,4 +1,5 @@
 /** Assembles the SSH implementation of `NodeShell`. */
+import type { Stretch } from '../../domain/monitoring/host-load.ts';
 import type { DaemonReport } from '../../domain/jupyter/daemon-report.ts';
 import { environmentFileOf, type UserSecret } from '../../domain/secrets/user-secrets.ts';
 import type { Node, NodeShell } from '../../ports/node-shell.ts';
@@ -19,6 +20,7 @@ import { createTrust, revocationFile, type TrustOptions } from './trust.ts';
 
 export interface NodeShellOptions extends TrustOptions, CredentialOptions, JupyterOptions, HealthOptions, EgressOptions {
   readonly port?: number;
+  readonly stretch?: Stretch;
   /** Returns the users' secrets for each installation. Default: none. */
   readonly userSecrets?: () => readonly UserSecret[];
 }
@@ -35,7 +37,7 @@ interface FileCommands {
 }
 
 export function createNodeShell(options: NodeShellOptions): NodeShell & TokenCommands & FileCommands & { askJobs: AskJobs } {
-  const pool = new ConnectionPool(options.authority, options.port);
+  const pool = new ConnectionPool(options.authority, options.port, options.stretch);
   const trust = createTrust(options);
   const credentials = createCredentials(pool, trust, options, (node) => [
     ...jupyterConfigFiles(node, options),

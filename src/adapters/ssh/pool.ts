@@ -2,6 +2,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { RegentError } from '../../domain/errors.ts';
 import { isOtherTask } from '../../domain/mesos/task-id.ts';
+import { unstretched, type Stretch } from '../../domain/monitoring/host-load.ts';
 import type { Node } from '../../ports/node-shell.ts';
 import type { Authority } from './authority.ts';
 import { connect, type SshConnection } from './connection.ts';
@@ -17,8 +18,10 @@ export class ConnectionPool {
   readonly #fingerprints = new Map<string, string>();
   readonly #authority: Pick<Authority, 'daemonKeys'>;
   readonly #port: number;
+  readonly #stretch: Stretch;
 
-  constructor(authority: Pick<Authority, 'daemonKeys'>, port = 22) {
+  constructor(authority: Pick<Authority, 'daemonKeys'>, port = 22, stretch = unstretched) {
+    this.#stretch = stretch;
     this.#authority = authority;
     this.#port = port;
   }
@@ -78,7 +81,8 @@ export class ConnectionPool {
       username: 'root',
       privateKeys: this.#authority.daemonKeys.map(({ privateKey }) => privateKey),
       fingerprint,
-    }).then((connection) => (fingerprint === null ? identified(connection, node) : connection));
+      stretch: this.#stretch,
+    }).then((connection) => (fingerprint === null ? identified(connection, node, this.#stretch(identifyMs)) : connection));
     this.#connections.set(key, opened);
     const drop = (): void => {
       if (this.#connections.get(key) === opened) this.#connections.delete(key);
@@ -112,9 +116,9 @@ export class ConnectionPool {
  * Returns the connection after checking that it reaches the expected container. A dead container's address may go to another one before
  * Mesos reports the death. Without a pinned key, only the hostname shows that.
  */
-async function identified(connection: SshConnection, { taskId, address }: Node): Promise<SshConnection> {
+async function identified(connection: SshConnection, { taskId, address }: Node, timeoutMs: number): Promise<SshConnection> {
   try {
-    const { exitCode, stdout } = await connection.run('echo "$HOSTNAME"', { signal: AbortSignal.timeout(identifyMs) });
+    const { exitCode, stdout } = await connection.run('echo "$HOSTNAME"', { signal: AbortSignal.timeout(timeoutMs) });
     if (exitCode !== 0) throw new RegentError('REGENT_NODE_UNREACHABLE', `cannot read the hostname at ${address}`);
     if (isOtherTask(stdout.trim(), taskId)) throw new RegentError('REGENT_HOST_KEY_CHANGED', `another container answers at ${address}`);
     return connection;

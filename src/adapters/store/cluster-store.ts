@@ -64,6 +64,8 @@ export function createClusterStore(options: ClusterStoreOptions): ClusterStore &
               `If none of the containers is running, delete ${key.intents} instead.`,
           },
         );
+      // Without the lock, the generation and the route below are placeholders, on which a daemon must never act.
+      if (lock.isRegaining) lock.require();
       const trusted = [frameworkId, names, orders, rollout, known === null ? null : route].filter((found) => found !== null);
       mirror.recordRead([...trusted, ...intents.keys, ...secrets.keys]);
       return {

@@ -1,6 +1,7 @@
 /** What the parts of the cluster store share: the client, the key layout and the last known values. */
 import { createEtcdJsonClient, type Compare, type EtcdJsonClient, type EtcdServers, type KeyValue } from '../clients/etcd-json.ts';
 import { storedRouteKey } from '../../domain/jupyter/jupyter-route.ts';
+import type { Stretch } from '../../domain/monitoring/host-load.ts';
 import { storeFailure } from './failure.ts';
 import { ensureKeyFile, readKeyFile, type SealingKey } from './key-file.ts';
 import { Mirror } from './mirror.ts';
@@ -12,13 +13,17 @@ export interface ClusterStoreOptions {
   /** The file with the 32-byte key that encrypts the secrets. It is created with mode 0600 if it is missing. */
   readonly keyFile: string;
   readonly leaseTtlSeconds?: number;
+  /** The time to live of a lease that replaces an expired one. Default: `leaseTtlSeconds`. */
+  readonly regainedTtlSeconds?: number;
+  /** Applies to the timeouts of requests. */
+  readonly stretch?: Stretch;
   /** Never creates or migrates the key file or a secret: a daemon of an earlier release may be using them. */
   readonly readOnly?: boolean;
   /** The daemon that becomes active records this in the store's format. */
   readonly hasLogins?: boolean;
 }
 
-export interface StoreConnection extends Required<ClusterStoreOptions> {
+export interface StoreConnection extends Required<Omit<ClusterStoreOptions, 'stretch'>> {
   readonly etcd: EtcdJsonClient;
   readonly prefix: string;
   readonly key: Readonly<
@@ -32,7 +37,14 @@ export interface StoreConnection extends Required<ClusterStoreOptions> {
 }
 
 export function connect(options: ClusterStoreOptions): StoreConnection {
-  const { endpoints, clusterName, leaseTtlSeconds = 5, readOnly = false, hasLogins = false } = options;
+  const {
+    endpoints,
+    clusterName,
+    leaseTtlSeconds = 5,
+    regainedTtlSeconds = leaseTtlSeconds,
+    readOnly = false,
+    hasLogins = false,
+  } = options;
   const prefix = `/regent/${clusterName}/`;
   const key = {
     format: formatKey(clusterName),
@@ -46,7 +58,7 @@ export function connect(options: ClusterStoreOptions): StoreConnection {
     gateways: `${prefix}gateway/`,
     secrets: `${prefix}secrets/`,
   };
-  const etcd = createEtcdJsonClient(endpoints);
+  const etcd = createEtcdJsonClient(endpoints, undefined, undefined, options.stretch);
   const unreachable = (error: unknown): never => {
     throw storeFailure(endpoints, error);
   };
@@ -54,7 +66,20 @@ export function connect(options: ClusterStoreOptions): StoreConnection {
   const checkFormat = async (): Promise<void> => requireStoreFormat(await etcd.get(key.format).catch(unreachable));
   const readKey = readOnly ? readKeyFile : ensureKeyFile;
 
-  return { ...options, leaseTtlSeconds, readOnly, hasLogins, etcd, prefix, key, mirror: new Mirror(), unreachable, checkFormat, readKey };
+  return {
+    ...options,
+    leaseTtlSeconds,
+    regainedTtlSeconds,
+    readOnly,
+    hasLogins,
+    etcd,
+    prefix,
+    key,
+    mirror: new Mirror(),
+    unreachable,
+    checkFormat,
+    readKey,
+  };
 }
 
 /** A transaction guard that holds if the key has not been written since this read. */

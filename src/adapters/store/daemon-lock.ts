@@ -7,12 +7,16 @@ import { RegentError } from '../../domain/errors.ts';
 import { formats, withLogins } from '../../domain/formats.ts';
 import type { ClusterStore } from '../../ports/cluster-store.ts';
 import { tryRead } from '../../util/files.ts';
-import type { StoreConnection } from './connection.ts';
+import { unchangedGuard, type StoreConnection } from './connection.ts';
 import { parseHolder, readValue, type Holder } from './values.ts';
 
 const retryMs = 50;
 /** The interval at which a standby checks whether an active daemon on the same host is still alive. */
 const holderCheckMs = 100;
+/** A daemon that cannot regain its lease for this long is probably cut off, and must stop reporting its stale view. */
+const regainMs = 60_000;
+
+type Callbacks = Parameters<ClusterStore['takeCharge']>[0];
 
 interface HeldLock {
   readonly createRevision: string;
@@ -24,13 +28,15 @@ interface HeldLock {
 export interface DaemonLock {
   /** `null` unless this daemon is active. */
   charge: HeldLock | null;
+  /** Whether the lease has expired, and this daemon may still become active again. */
+  isRegaining: boolean;
   /** Gives up the lock and notifies the caller of `acquire`. */
   lose: (why: string) => void;
   onRestored: (keys: readonly string[]) => void;
   /** @throws {RegentError} `REGENT_DEPOSED` unless this daemon is active */
   readonly require: () => HeldLock;
   /** `audit` runs after each renewal, unless the store is unchanged since it last succeeded. */
-  readonly acquire: (options: Parameters<ClusterStore['takeCharge']>[0], audit: () => Promise<void>) => Promise<void>;
+  readonly acquire: (options: Callbacks, audit: () => Promise<void>) => Promise<void>;
   readonly isHeld: () => boolean;
   readonly release: () => Promise<void>;
 }
@@ -40,6 +46,7 @@ export function createDaemonLock({
   etcd,
   key,
   leaseTtlSeconds,
+  regainedTtlSeconds,
   mirror,
   hasLogins,
   checkFormat,
@@ -50,6 +57,10 @@ export function createDaemonLock({
   const shortTimeoutClient = createEtcdJsonClient(endpoints, slowMs);
   /** The earliest time at which the lease can expire, on the monotonic clock, which keeps running while this process is frozen. */
   let aliveUntilMs = 0;
+  let heldTtlSeconds = leaseTtlSeconds;
+  const daemonId = randomUUID();
+  /** The revision at which this daemon became active. Every daemon writes the format key then, so that key reveals a successor. */
+  let activeSince: string | null = null;
   let renewal: NodeJS.Timeout | undefined;
   let expiryTimer: NodeJS.Timeout | undefined;
 
@@ -57,7 +68,7 @@ export function createDaemonLock({
     await checkFormat();
     const askedMs = performance.now();
     const lease = await etcd.grantLease(leaseTtlSeconds);
-    const holder = JSON.stringify({ daemonId: randomUUID(), ...thisProcess(), lease } satisfies Holder);
+    const holder = JSON.stringify({ daemonId, ...thisProcess(), lease } satisfies Holder);
     const taken = await etcd.transaction(
       [{ key: key.daemon, absent: true }],
       [
@@ -72,9 +83,49 @@ export function createDaemonLock({
     // Read the key back: this process may have stalled since the write, and another daemon may have taken over.
     const standing = await etcd.get(key.daemon);
     if (standing?.value !== holder) return false;
-    lock.charge = { createRevision: standing.createRevision, lease, holder };
-    aliveUntilMs = askedMs + leaseTtlSeconds * 1000;
+    activeSince = taken;
+    hold({ createRevision: standing.createRevision, lease, holder }, askedMs, leaseTtlSeconds);
     return true;
+  }
+
+  function hold(held: HeldLock, askedMs: number, ttlSeconds: number): void {
+    lock.charge = held;
+    lock.isRegaining = false;
+    aliveUntilMs = askedMs + ttlSeconds * 1000;
+    heldTtlSeconds = ttlSeconds;
+  }
+
+  /** Takes the lock under a new lease, unless another daemon has been active. The lease of a failed attempt is left to expire. */
+  async function tryRegain(): Promise<'regained' | 'superseded' | 'failed'> {
+    const standing = await etcd.get(key.daemon);
+    if (activeSince === null || standing?.value.includes(daemonId) === false) return 'superseded';
+    // The second guard keeps a delayed attempt from attaching the key to a lease that is not renewed.
+    const guards = [{ key: key.format, modRevision: activeSince }, unchangedGuard(key.daemon, standing)];
+    const askedMs = performance.now();
+    const lease = await etcd.grantLease(regainedTtlSeconds);
+    const holder = JSON.stringify({ daemonId, ...thisProcess(), lease } satisfies Holder);
+    const revision = await etcd.transaction(guards, [{ put: key.daemon, value: holder, lease }]);
+    if (revision === null) return (await etcd.get(key.format))?.modRevision === activeSince ? 'failed' : 'superseded';
+    hold({ createRevision: standing?.createRevision ?? revision, lease, holder }, askedMs, regainedTtlSeconds);
+    return 'regained';
+  }
+
+  async function regain(why: string, callbacks: Callbacks, audit: () => Promise<void>): Promise<void> {
+    const deadlineMs = performance.now() + regainMs;
+    lock.isRegaining = true;
+    while (callbacks.mayRegain?.() === true && performance.now() < deadlineMs) {
+      const outcome = await tryRegain().catch(() => 'failed');
+      // The lock was released during the attempt.
+      if (activeSince === null) return lock.release();
+      if (outcome === 'superseded') break;
+      if (outcome === 'regained') {
+        keepAlive(callbacks, audit);
+        return callbacks.onRegained?.();
+      }
+      await pause(slowMs);
+    }
+    lock.isRegaining = false;
+    callbacks.onDeposed(why);
   }
 
   /**
@@ -98,21 +149,22 @@ export function createDaemonLock({
     }
   }
 
-  function keepAlive(onDeposed: (why: string) => void, audit: () => Promise<void>): void {
+  function keepAlive(callbacks: Callbacks, audit: () => Promise<void>): void {
     const everyMs = (leaseTtlSeconds * 1000) / 3;
-    const lose = (why: string): void => {
+    const lose = (why: string, onLost = callbacks.onDeposed): void => {
       if (lock.charge === null) return;
       lock.charge = null;
       clearTimeout(renewal);
       clearTimeout(expiryTimer);
-      onDeposed(why);
+      onLost(why);
     };
+    const expire = (why: string): void => lose(why, () => void regain(why, callbacks, audit));
     lock.lose = lose;
     // This timer is independent of renewals, because the lease expires even while one is in flight.
     const armExpiry = (): void => {
       clearTimeout(expiryTimer);
       expiryTimer = setTimeout(
-        () => lose('the lease was not renewed in time: the infra etcd did not respond, or this process stalled'),
+        () => expire('the lease was not renewed in time: the infra etcd did not respond, or this process stalled'),
         Math.max(0, aliveUntilMs - performance.now()),
       );
     };
@@ -126,11 +178,11 @@ export function createDaemonLock({
       if (lease === undefined) return;
       const askedMs = performance.now();
       const knownUntilMs = aliveUntilMs;
-      if (client === etcd) schedule(shortTimeoutClient, slowMs);
+      if (client === etcd) schedule(shortTimeoutClient, (heldTtlSeconds * 1000) / 5);
       const { ttlSeconds: ttl, revision } = await client.keepAlive(lease).catch(() => ({ ttlSeconds: null, revision: undefined }));
       if (lock.charge?.lease !== lease) return;
       if (ttl === 0) {
-        lose('the lease expired');
+        expire('the lease expired');
         return;
       }
       if (ttl !== null) {
@@ -145,11 +197,12 @@ export function createDaemonLock({
       } else if (aliveUntilMs === knownUntilMs) schedule(shortTimeoutClient, everyMs / 8);
     };
     armExpiry();
-    schedule(etcd, aliveUntilMs - 2 * everyMs - performance.now());
+    schedule(etcd, aliveUntilMs - heldTtlSeconds * 1000 + everyMs - performance.now());
   }
 
   const lock: DaemonLock = {
     charge: null,
+    isRegaining: false,
     lose: () => undefined,
     onRestored: () => undefined,
 
@@ -158,7 +211,8 @@ export function createDaemonLock({
       return lock.charge;
     },
 
-    async acquire({ signal, onDeposed, onRestored = () => undefined }, audit) {
+    async acquire(callbacks, audit) {
+      const { signal, onRestored = () => undefined } = callbacks;
       lock.onRestored = onRestored;
       while (!(await tryAcquire().catch(unreachable))) {
         await awaitRelease(signal).catch(unreachable);
@@ -167,13 +221,14 @@ export function createDaemonLock({
       }
       // Clear the mirror: the previous daemon may have changed anything that was read before.
       mirror.recordRead([]);
-      keepAlive(onDeposed, audit);
+      keepAlive(callbacks, audit);
     },
 
     // The last tenth of the lease is a margin for clock drift and requests in flight.
-    isHeld: () => lock.charge !== null && performance.now() < aliveUntilMs - leaseTtlSeconds * 100,
+    isHeld: () => lock.charge !== null && performance.now() < aliveUntilMs - heldTtlSeconds * 100,
 
     async release() {
+      activeSince = null;
       clearTimeout(renewal);
       clearTimeout(expiryTimer);
       const lease = lock.charge?.lease;

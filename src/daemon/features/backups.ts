@@ -23,7 +23,7 @@ export const backups: Feature = (daemon) => {
     scheduledJob: async (signal, mustExist) => (await load()).takeBackup(daemon, configuredAccess(settings), signal, { mustExist }),
     findLatest: async (signal) => (await load()).findLatest(daemon, configuredAccess(settings), signal),
     ...historyIn(daemon.store),
-    isHealthy: () => isOperational(daemon.status()),
+    isHealthy: () => daemon.store.holdsLease() && isOperational(daemon.status()),
     report: (event) => daemon.emit(event),
   });
   daemon.extendStatus(() => ({ backup: scheduler.status() }));

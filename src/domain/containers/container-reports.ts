@@ -85,11 +85,17 @@ export function wantedMembers(reports: ContainerReports, healthy: readonly strin
 /**
  * Returns the containers whose etcd members must not be removed yet: those that this daemon is still adopting from its predecessor, and
  * those that are marked for eviction but still running.
+ *
+ * @param isOverloaded also spares unreachable containers, because Mesos too decides that by a timeout
  */
-export function sparedMembers(reports: ContainerReports, healthy: readonly string[]): readonly SparedMember[] {
+export function sparedMembers(reports: ContainerReports, healthy: readonly string[], isOverloaded = false): readonly SparedMember[] {
   return Object.values(reports)
     .filter(hasAddress)
-    .filter(({ etcdStarted, phase }) => etcdStarted && (phase === 'launching' || phase === 'provisioning' || phase === 'condemned'))
+    .filter(
+      ({ etcdStarted, phase }) =>
+        etcdStarted &&
+        (phase === 'launching' || phase === 'provisioning' || phase === 'condemned' || (isOverloaded && phase === 'outOfReach')),
+    )
     .map(({ taskId, address }) => ({ taskId, address, healthy: healthy.includes(taskId) }));
 }
 

@@ -5,6 +5,7 @@ export const daemonEvents = {
   'daemon.active': defineEvent('info', {}, () => 'this daemon is now active'),
   'daemon.lease_pending': defineFailure('warning', 'cannot acquire the daemon lease, retrying'),
   'daemon.lease_lost': defineFailure('error', 'lost the daemon lease, exiting'),
+  'daemon.lease_regained': defineEvent('info', {}, () => 'acquired the daemon lease again after it expired on an overloaded host'),
   'daemon.actor_failed': defineEvent(
     'error',
     { actor: 'string', reason: 'string' },

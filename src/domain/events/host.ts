@@ -36,6 +36,12 @@ export const hostEvents = {
     { containerId: 'string', freeMib: 'number', reason: 'string' },
     (f) => `only ${f.freeMib} MiB of disk space left, but ${f.reason}: Jupyter stays in container ${f.containerId}`,
   ),
+  'host.overloaded': defineEvent(
+    'warning',
+    { resource: ['cpu', 'disk'], waitMsPerS: 'number' },
+    (f) => `the daemon's host is overloaded (${f.resource} wait: ${f.waitMsPerS} ms per second), so evictions are deferred`,
+  ),
+  'host.load_unknown': defineFailure('warning', "cannot measure the host's load"),
   'host.resource_restored': defineEvent('warning', { resource: 'string' }, (f) => `restored ${f.resource}, which another program removed`),
   'host.firewall_reopened': defineEvent(
     'warning',

@@ -65,6 +65,8 @@ export interface ClusterStatus {
   readonly apiListenError?: string;
   /** One message for each container whose etcd is CPU-starved. */
   readonly starved: readonly string[];
+  /** Whether the daemon's host is overloaded. Absent up to 0.6.0. */
+  readonly isOverloaded?: boolean;
   /** The inspector's address without its token; `null` while it is not served. */
   readonly inspector: string | null;
   readonly memoryBytes: number;

@@ -6,12 +6,23 @@ import { avoidedAgents } from '../../domain/mesos/launch-failures.ts';
 import { canLose, isMajorityDead, quorum } from '../../domain/etcd/membership.ts';
 import { reasonOf } from '../slots.ts';
 import { containersActions } from './containers.actions.ts';
-import { desiredNames, isFailingOver, isFormed, nodesToAudit, nodesToPublish, type ClusterContext, type On } from './context.ts';
+import {
+  containerOf,
+  desiredNames,
+  isFailingOver,
+  isFormed,
+  nodesToAudit,
+  nodesToPublish,
+  votersOf,
+  type ClusterContext,
+  type On,
+} from './context.ts';
 import { etcdActions } from './etcd.actions.ts';
 import { lostHostActions } from './lost-host.actions.ts';
 import { canRemove, isRemovalDue, shouldRebalance, maintenanceActions, rebalanceMove } from './maintenance.actions.ts';
 import { markedGoneActions } from './marked-gone.actions.ts';
 import { mesosActions } from './mesos.actions.ts';
+import { graceMs, overloadActions } from './overload.actions.ts';
 import { rolloutActions } from './rollout.actions.ts';
 import { rosterActions, rosterOf } from './roster.actions.ts';
 import { serviceActions } from './service.actions.ts';
@@ -24,6 +35,7 @@ export const chart = cluster.extend({
     ...mesosActions,
     ...markedGoneActions,
     ...lostHostActions,
+    ...overloadActions,
     ...etcdActions,
     ...serviceActions,
     ...maintenanceActions,
@@ -41,6 +53,10 @@ export const chart = cluster.extend({
       (isFormed(context) || hasOnlyUnreachableMembers(context.reports)) &&
       context.leader === null &&
       stillHealthy(context.reports, context.healthy).length < quorum(context.size),
+    /** The members may only be slow, unless Mesos has reported their majority dead. */
+    mayQuorumBeSlow: ({ context }) => context.isOverloaded && possibleMembers(context.reports).length >= quorum(votersOf(context)),
+    mayBeSlow: ({ context }, { taskId, isOverdue }: { taskId: string; isOverdue?: true }) =>
+      isOverdue !== true && containerOf(context, taskId) !== undefined && graceMs(context, taskId) > 0,
     hasQuorumWithout: ({ context }, { taskId }: On<'container.silent'>) =>
       canLose(context.listed, stillHealthy(context.reports, context.healthy), [taskId]),
     // Mesos has reported every member of a formed cluster dead, so bootstrapping a new one cannot discard live data.

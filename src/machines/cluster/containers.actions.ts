@@ -11,6 +11,7 @@ import {
 import { canLose, isMemberOf, type ListedMember } from '../../domain/etcd/membership.ts';
 import { emptyNames } from '../../domain/containers/naming.ts';
 import { containerId, containerInputs, containerOf, interruptedBootstrapMembers, isFormed, votersOf, type On } from './context.ts';
+import { graceMs } from './overload.actions.ts';
 import { assignWith, cluster, enqueueWith } from './setup.ts';
 
 export const containersActions = {
@@ -39,7 +40,7 @@ export const containersActions = {
     enqueue.sendTo('membership', {
       type: 'members.wanted',
       wanted: wantedMembers(reports, healthy, isFormed(context)),
-      spared: sparedMembers(reports, healthy),
+      spared: sparedMembers(reports, healthy, context.isOverloaded),
       endpoints: etcdEndpoints(reports, leader?.taskId),
       formed: isFormed(context),
     });
@@ -103,6 +104,8 @@ export const containersActions = {
     const target = name === undefined ? undefined : containerOf(context, name);
     if (name === undefined || target === undefined || !canLose(context.listed, stillHealthy(context.reports, context.healthy), [name]))
       return;
+    // It is also a suspect, and is evicted as such after its grace.
+    if (graceMs(context, name) > 0) return;
     enqueue.sendTo(target, {
       type: 'condemn',
       why: 'it leads etcd but does not respond to the daemon',

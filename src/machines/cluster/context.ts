@@ -28,6 +28,7 @@ import type {
   ContainerToCluster,
   EvacuationToCluster,
   GatewayToCluster,
+  LoadChanged,
   MembershipToCluster,
   RolloutCommand,
   RolloutToCluster,
@@ -82,6 +83,10 @@ export interface ClusterContext {
   markedGone: readonly string[];
   /** Task ids of the containers that are evicted unless their etcd responds in time. */
   suspects: readonly string[];
+  /** The `load` chart's last report. */
+  isOverloaded: boolean;
+  /** Task ids of the containers whose etcd was severely starved of CPU at its last health check. */
+  slow: readonly string[];
   /** Unreachable or abandoned tasks without a terminal status. */
   unconfirmed: readonly { readonly taskId: string; readonly agentId: string }[];
   exposed: { readonly epoch: number; readonly container: string | null };
@@ -129,7 +134,9 @@ export type ClusterEvent =
   | OperatorCommand
   /** Transfers the leadership to this task or, with `null`, to any healthy follower. An urgent one interrupts a wait for kernels. */
   | { type: 'leader.switchover'; taskId: string | null; why: string; isUrgent?: true }
-  | { type: 'member.unresponsive'; taskId: string }
+  /** `forMs` is how long it has been a suspect. Default: `unresponsiveMs`. */
+  | { type: 'member.unresponsive'; taskId: string; forMs?: number }
+  | LoadChanged
   | { type: 'tasks.unconfirmed' }
   | { type: 'quorum.lost' };
 
@@ -177,6 +184,8 @@ export function initialContext({ name, size, need, image, onQuorumLoss, placemen
     refused: [],
     markedGone: [],
     suspects: [],
+    isOverloaded: false,
+    slow: [],
     unconfirmed: [],
     exposed: { epoch: 0, container: null },
     heldOffers: [],
@@ -199,6 +208,7 @@ export function takeOver(before: ClusterContext, stored: StoredCluster): Cluster
   const size = slotCount(before.size, stored);
   return {
     ...initialContext({ ...before, size }),
+    isOverloaded: before.isOverloaded,
     stored,
     orders: stored.orders,
     rollout: stored.rollout,
@@ -263,7 +273,15 @@ export function containerInputs(context: ClusterContext): readonly ContainerInpu
     const adopt = newest(slot) ?? null;
     const replaces = adopt === null ? holderOf(context.names, slot) : adopt.replaces;
     const keepsJupyter = adopt !== null && adopt.taskId === context.stored.route.container;
-    return { clusterName: context.name, generation: context.stored.generation, slot, adopt, replaces, keepsJupyter };
+    return {
+      clusterName: context.name,
+      generation: context.stored.generation,
+      slot,
+      adopt,
+      replaces,
+      keepsJupyter,
+      isOverloaded: context.isOverloaded,
+    };
   });
 }
 

@@ -1,4 +1,5 @@
 /** Tracks the etcd leader, and detects a lost quorum. */
+import { not } from 'xstate';
 import { createEvent } from '../../domain/events/catalog.ts';
 import { clusterLabels as labels } from '../labels.ts';
 import { withEvent } from '../params.ts';
@@ -11,6 +12,7 @@ import { chart, leadershipActions } from './chart.ts';
 const detectQuorumLoss = (target: 'unknown' | 'electing') =>
   ({
     quorumLossMs: [
+      { guard: 'mayQuorumBeSlow', target: 'slow' },
       { guard: 'hasLostQuorum', target, reenter: true, actions: 'raiseQuorumLost' },
       { target, reenter: true },
     ],
@@ -36,6 +38,14 @@ export const leadership = chart.createStateConfig({
   states: {
     unknown: { meta: labels.leaderUnknown, after: detectQuorumLoss('unknown') },
     electing: { meta: labels.electing, after: detectQuorumLoss('electing') },
+    slow: {
+      meta: labels.electing,
+      description: 'No leader is known, but the overloaded daemon may only be missing the responses.',
+      always: { guard: not('mayQuorumBeSlow'), target: 'electing' },
+      after: {
+        overloadGraceMs: [{ guard: 'hasLostQuorum', target: 'electing', actions: 'raiseQuorumLost' }, { target: 'electing' }],
+      },
+    },
     settled: { meta: labels.settled, on: { 'leader.vanished': { target: 'electing', actions: 'forgetLeader' } } },
   },
 });

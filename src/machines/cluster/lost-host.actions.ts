@@ -6,6 +6,7 @@ import { reportOfTask, stillHealthy, type ContainerReport } from '../../domain/c
 import { canLose } from '../../domain/etcd/membership.ts';
 import { limits } from '../limits.ts';
 import { containerId, type ClusterContext, type On } from './context.ts';
+import { graceMs } from './overload.actions.ts';
 import { cluster, enqueueWith } from './setup.ts';
 
 const timerOf = (taskId: string): string => `unresponsive ${taskId}`;
@@ -14,12 +15,24 @@ const unconfirmedTimer = 'unconfirmed';
 const isEvicted = ({ phase }: ContainerReport): boolean => phase === 'condemned' || phase === 'abandoned';
 
 /** Containers whose etcd does not respond while the others form a quorum. One that is joining has its own deadline. */
-function suspectsOf({ reports, healthy, listed }: ClusterContext): readonly string[] {
+function unresponsiveOf({ reports, healthy, listed }: ClusterContext): readonly string[] {
   const responding = stillHealthy(reports, healthy);
   if (!canLose(listed, responding, [])) return [];
   return Object.values(reports)
     .filter((report) => isEvicted(report) || (report.etcdStarted && ['launching', 'provisioning', 'member'].includes(report.phase)))
     .flatMap(({ taskId }) => (responding.includes(taskId) ? [] : taskId));
+}
+
+/** During an overload, the containers whose own deadlines are suspended. They are suspects, which bounds that suspension. */
+function delayedOf({ isOverloaded, reports, healthy, listed }: ClusterContext): readonly string[] {
+  if (!isOverloaded) return [];
+  const isDelayed = ({ taskId, phase, etcdStarted }: ContainerReport): boolean => {
+    const isStarting = phase === 'launching' || phase === 'provisioning';
+    if (!etcdStarted) return isStarting;
+    const isMissing = isStarting || phase === 'joining' || (phase === 'outOfReach' && !healthy.includes(taskId));
+    return isMissing && canLose(listed, stillHealthy(reports, healthy), [taskId]);
+  };
+  return Object.values(reports).flatMap((report) => (isDelayed(report) ? report.taskId : []));
 }
 
 export const lostHostActions = {
@@ -32,7 +45,7 @@ export const lostHostActions = {
 
   /** Each suspect has a timer. One response, or the loss of the quorum, cancels it. */
   trackSuspects: cluster.enqueueActions(({ context, enqueue }) => {
-    const suspects = suspectsOf(context);
+    const suspects = [...new Set([...unresponsiveOf(context), ...delayedOf(context)])];
     const changed = new Set(suspects).symmetricDifference(new Set(context.suspects));
     for (const taskId of changed) {
       enqueue.cancel(timerOf(taskId));
@@ -42,14 +55,17 @@ export const lostHostActions = {
     if (changed.size > 0) enqueue.assign({ suspects });
   }),
 
-  /** First asks Mesos to kill the container, then stops waiting for the confirmation. */
+  /** Once any grace has passed, first asks Mesos to kill the container, then stops waiting for the confirmation. */
   evictUnresponsive: enqueueWith(({ context, enqueue }, event: On<'member.unresponsive'>) => {
     if (!context.suspects.includes(event.taskId)) return;
     const report = reportOfTask(context.reports, event.taskId);
     if (report === undefined) return;
-    const why = `its etcd member has been unresponsive for ${limits.unresponsiveMs / 1_000} s`;
-    enqueue.sendTo(containerId(report.slot), isEvicted(report) ? { type: 'kill.unconfirmed' } : { type: 'condemn', why });
-    enqueue.raise(event, { id: timerOf(event.taskId), delay: 'killConfirmMs' });
+    const { forMs = limits.unresponsiveMs } = event;
+    const problem = unresponsiveOf(context).includes(event.taskId) ? 'its etcd member has been unresponsive' : 'it has not been ready';
+    const why = `${problem} for ${forMs / 1_000} s`;
+    if (forMs >= graceMs(context, event.taskId))
+      enqueue.sendTo(containerId(report.slot), isEvicted(report) ? { type: 'kill.unconfirmed' } : { type: 'condemn', why });
+    enqueue.raise({ ...event, forMs: forMs + limits.killConfirmMs }, { id: timerOf(event.taskId), delay: 'killConfirmMs' });
   }),
 
   noteUnconfirmed: enqueueWith(({ context, enqueue }, event: On<'container.changed'>) => {

@@ -14,6 +14,7 @@ import { evacuationMachine } from '../evacuation.machine.ts';
 import { gatewayMachine } from '../gateway.machine.ts';
 import { jobsMachine } from '../jobs.machine.ts';
 import { leaderWatchMachine } from '../leader-watch.machine.ts';
+import { loadMachine } from '../load.machine.ts';
 import { membershipMachine } from '../membership.machine.ts';
 import { mesosSessionMachine } from '../mesos-session.machine.ts';
 import { required } from '../params.ts';
@@ -55,6 +56,7 @@ export const cluster = setup({
     container: containerMachine,
     mesosSession: mesosSessionMachine,
     leaderWatch: leaderWatchMachine,
+    load: loadMachine,
     membership: membershipMachine,
     gateway: gatewayMachine,
     storage: storageMachine,
@@ -121,6 +123,7 @@ export const cluster = setup({
     'namesAuditMs',
     'namesWaitMs',
     'offersMs',
+    'overloadGraceMs',
     'publishNamesMs',
     'quorumLossMs',
     'rebuildAgainMs',

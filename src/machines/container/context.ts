@@ -24,6 +24,7 @@ export interface ContainerInput {
    * stops it.
    */
   readonly keepsJupyter: boolean;
+  readonly isOverloaded?: boolean;
 }
 
 export interface ContainerContext {
@@ -45,6 +46,8 @@ export interface ContainerContext {
   initialCluster: string | null;
   initialClusterState: 'new' | 'existing';
   attempts: number;
+  /** The `load` chart's last report. During an overload, the setup is retried until the cluster chart evicts the container. */
+  isOverloaded: boolean;
   /** Consecutive incarnations that never became a member. */
   failures: number;
   why: string;
@@ -80,6 +83,7 @@ export function initialContext(input: ContainerInput): ContainerContext {
     initialCluster: adopt?.initialCluster ?? null,
     initialClusterState: 'existing',
     attempts: 0,
+    isOverloaded: input.isOverloaded ?? false,
     failures: 0,
     why: '',
     cause: 'failure',

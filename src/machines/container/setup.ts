@@ -1,5 +1,5 @@
 /** The actors that a container's statechart invokes, its actions and its guards. */
-import { assign, sendParent, setup } from 'xstate';
+import { assign, enqueueActions, sendParent, setup } from 'xstate';
 import type { ContainerReport } from '../../domain/containers/container-reports.ts';
 import { type RegentEvent } from '../../domain/events/catalog.ts';
 import type { RemovalCause } from '../../domain/events/container.ts';
@@ -24,6 +24,8 @@ type On<Type extends ContainerEvent['type']> = EventOf<ContainerEvent, Type>;
 function hasPhase(context: ContainerContext, news: TaskStatusUpdate, ...phases: readonly TaskStatusUpdate['phase'][]): boolean {
   return news.taskId === context.taskId && phases.includes(news.phase);
 }
+
+const isSlow = (waitMsPerS: number | null): boolean => (waitMsPerS ?? 0) >= limits.severelyStarvedMsPerS;
 
 export const container = setup({
   types: {
@@ -65,10 +67,10 @@ export const container = setup({
       taskId: context.taskId,
       service: params.service,
     })),
-    reportUnresponsive: sendParent(({ context }, params: { why: string }): ContainerToCluster => ({
+    reportUnresponsive: sendParent(({ context }, event: On<'node.silent'>): ContainerToCluster => ({
+      ...event,
       type: 'container.silent',
       taskId: context.taskId,
-      ...params,
     })),
     startNextIncarnation: assign(({ context }) => nextIncarnation(context)),
     noteRunning: assign(({ context }, { news }: On<'task.changed'>) => ({
@@ -78,10 +80,17 @@ export const container = setup({
     noteTaskReason: assign((_, { news }: On<'task.changed'>) => ({ why: news.why, cause: 'failure' as const })),
     noteReason: assign((_, { why, cause }: { why: string; cause?: RemovalCause }) => ({ why, cause: cause ?? 'failure' })),
     noteStart: assign((_, { initialCluster, initialClusterState }: On<'etcd.start'>) => ({ initialCluster, initialClusterState })),
-    noteCpuWait: assign((_, { waitMsPerS }: On<'cpu.short'>) => ({ cpuWaitMsPerS: waitMsPerS })),
+    noteCpuWait: enqueueActions(({ context: { taskId, cpuWaitMsPerS }, enqueue }, { waitMsPerS }: { waitMsPerS: number | null }) => {
+      enqueue.assign({ cpuWaitMsPerS: waitMsPerS });
+      if (isSlow(waitMsPerS) !== isSlow(cpuWaitMsPerS))
+        enqueue.sendParent({ type: 'container.slow', taskId, isSlow: isSlow(waitMsPerS) } satisfies ContainerToCluster);
+    }),
+    /** An attempt that fails during an overload does not count. */
+    excuseAttempt: assign({ attempts: ({ context }) => context.attempts - Number(context.isOverloaded) }),
     countAttempt: assign({ attempts: ({ context }) => context.attempts + 1 }),
   },
   guards: {
+    isOverloaded: ({ context }) => context.isOverloaded,
     isAdopted: ({ context }) => context.agentId !== null,
     isRunning: ({ context }, { news }: On<'task.changed'>) =>
       hasPhase(context, news, 'running') && (news.address ?? context.address) !== null,

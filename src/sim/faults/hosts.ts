@@ -154,4 +154,14 @@ export const hostFaults: readonly Fault[] = [
     help: 'one host loses power just before or after the containers on all other hosts die',
     strike: loseSurvivor,
   },
+  {
+    name: 'slow-host',
+    help: 'the host is overloaded for a while, so the daemons and the containers stall repeatedly',
+    strike({ slowHost }, random) {
+      if (slowHost.isSlow) return null;
+      const forMs = random.int(5_000, 60_000);
+      slowHost.begin(random, forMs);
+      return { did: `the host is overloaded for ${forMs} ms`, forMs };
+    },
+  },
 ];

@@ -131,6 +131,23 @@ function cases(makeWorld: () => Promise<World>): void {
     await world.until(second.close());
   });
 
+  for (const [isSuperseded, expected] of [
+    [false, 'regained'],
+    [true, 'deposed'],
+  ] as const)
+    test(`an expired lease ${isSuperseded ? 'is not regained after' : 'is regained unless'} another daemon was active`, async () => {
+      const [first, second] = [world.daemon(), world.daemon()];
+      const { promise, resolve } = Promise.withResolvers<string>();
+      const callbacks = { onDeposed: () => resolve('deposed'), onRegained: () => resolve('regained') };
+      await world.until(first.takeCharge({ signal: never, mayRegain: () => true, ...callbacks }));
+      await world.revokeDaemonLease();
+      if (isSuperseded) await world.until((await activate(second)).close());
+      assert.deepEqual([await world.until(promise), first.holdsLease()], [expected, !isSuperseded]);
+      const saved = world.until(first.saveNames(['again']));
+      await (isSuperseded ? assert.rejects(saved, code('REGENT_DEPOSED')) : saved);
+      await world.until(first.close());
+    });
+
   test('replacing a route requires the expected value and the next epoch, and is idempotent', async () => {
     const store = await activate(world.daemon());
     const start = await world.until(store.readRoute());

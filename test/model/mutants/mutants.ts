@@ -188,7 +188,7 @@ export const mutants: readonly Mutant[] = [
     'container',
     'launch-without-deadline',
     'a launch that is never heard of again is waited for without end',
-    "      after: { launchMs: { target: 'condemned', actions: assign({ why: `Mesos did not start it within ${limits.launchMs / 1_000} s` }) } },\n",
+    "      after: { launchMs: [{ guard: 'isOverloaded', target: '.late' }, launchTimedOut] },\n",
     '',
   ),
   machine(
@@ -266,14 +266,14 @@ export const mutants: readonly Mutant[] = [
     'container',
     'doubt-unasked',
     'Mesos is not asked about a launch that may have failed',
-    "          entry: 'reconcileTask',\n",
-    '',
+    "          entry: 'reconcileTask',\n          on: {",
+    '          on: {',
   ),
   machine(
     'container',
     'tries-not-counted-anew',
     'tries of an earlier trouble count for a later one',
-    "      entry: assign({ attempts: 0, why: '', cpuWaitMsPerS: null }),\n      initial: 'provisioning',",
+    "      entry: [assign({ attempts: 0, why: '' }), { type: 'noteCpuWait', params: { waitMsPerS: null } }],\n      initial: 'provisioning',",
     "      initial: 'provisioning',",
   ),
 
@@ -706,8 +706,8 @@ export const mutants: readonly Mutant[] = [
     'cluster',
     'silence-condemns',
     'a container that does not answer is ended though it may be the daemon that is cut off',
-    "'container.silent': { guard: withEvent('hasQuorumWithout'), actions: withEvent('condemn') },",
-    "'container.silent': { actions: withEvent('condemn') },",
+    "{ guard: withEvent('hasQuorumWithout'), actions: withEvent('condemn') }",
+    "{ actions: withEvent('condemn') }",
   ),
 
   machine(
@@ -1083,9 +1083,9 @@ export const mutants: readonly Mutant[] = [
     'node-watch',
     'reported-and-hurried',
     'a container that was just reported as silent is looked after as often as one that may only be slow',
-    "guard: 'hasFailedOften',\n                target: 'pausing',\n                actions: [assign({ failures: 0 }), { type: " +
+    "guard: 'hasFailedOften',\n                target: 'pausing',\n                actions: ['noteFailure', { type: " +
       "'notifyUnresponsive', params: ({ event })",
-    "guard: 'hasFailedOften',\n                target: 'pausingBriefly',\n                actions: [assign({ failures: 0 }), " +
+    "guard: 'hasFailedOften',\n                target: 'pausingBriefly',\n                actions: ['noteFailure', " +
       "{ type: 'notifyUnresponsive', params: ({ event })",
   ),
   domain(
@@ -1239,8 +1239,8 @@ export const mutants: readonly Mutant[] = [
     'adapters/store/daemon-lock',
     'charge-to-the-end',
     'a daemon acts until the very last moment of its lease',
-    'performance.now() < aliveUntilMs - leaseTtlSeconds * 100',
-    'performance.now() < aliveUntilMs + leaseTtlSeconds * 100',
+    'performance.now() < aliveUntilMs - heldTtlSeconds * 100',
+    'performance.now() < aliveUntilMs + heldTtlSeconds * 100',
   ),
   outward(
     'adapters/store/daemon-lock',

@@ -173,6 +173,8 @@ const events: readonly AnyEventObject[] = [
   { type: 'kernels.awaited', kernels: ['work.ipynb'] },
   { type: 'rollout.wait', kernelWaitMs: 1_000 },
   { type: 'agent.undrain', hostname: 'agent0' },
+  ...[true, false].map((isOverloaded) => ({ type: 'load.changed', isOverloaded })),
+  { type: 'container.slow', taskId: a, isSlow: true },
 ];
 
 /** Reports from the extra slot, which exists only after a scale-up or during a scale-down. */
@@ -207,6 +209,8 @@ const hasDeadMajority = (context: ClusterContext): boolean => {
 /** Whether the cluster was formed when the step's actions ran. Hostnames that the same step assigns come later, so they are ignored. */
 const wasFormed = (step: Step): boolean => isFormed({ ...contextOf(step), names: (step.from.context as ClusterContext).names });
 
+const mayBeSlow = ({ isOverloaded, slow }: ClusterContext, taskId: string): boolean => isOverloaded || slow.includes(taskId);
+
 /** The features by which the search tells states apart: each pair of regions, and regions combined with the container reports. */
 function novelty(run: Run): readonly string[] {
   const leaves = leavesOf(run.snapshot.value);
@@ -231,6 +235,8 @@ function novelty(run: Run): readonly string[] {
     // A drain needs a healthy cluster, which takes many events to reach. Each step towards it counts as new, so that the search continues.
     `${well} of what is well, Jupyter ${serves}, drained: ${context.orders.drained.join()}${hasSharedAgent(context.reports) ? ', crowded' : ''}`,
     `${context.size} containers, to be ${context.orders.size}`,
+    `overloaded ${context.isOverloaded}, ${leaves.find((leaf) => leaf.includes('leadership'))}, ${facts[0]}, ${mayLive(context).length > 1}`,
+    `slow ${mayBeSlow(context, a)}, can lose the first ${canLose(context.listed, aliveIn(context), [a])}, ${facts[1]}`,
     // The maintenance region depends on the reports and not on other regions, so it is not paired with them.
     ...leaves.filter(isMaintenance),
     ...leaves
@@ -267,7 +273,10 @@ function survivingLearners({ move }: Step): readonly string[] | null {
   return output?.kind === 'voteless' ? (output.taskIds ?? []) : null;
 }
 
-describeStatechart(clusterMachine as unknown as AnyStateMachine, {
+/** Shortened, so that the search need not step through the other timers for so long. The simulator's tests use the real one. */
+const overloadGraceMs = 3_000;
+
+describeStatechart(clusterMachine.provide({ delays: { overloadGraceMs } }) as unknown as AnyStateMachine, {
   inputs: [{ name: 'c', size, need: { cpusMillis: 500, memMillis: 500_000 }, image: 'node', onQuorumLoss: 'auto' }],
   events: ({ snapshot }) => ((snapshot.context as ClusterContext).size > size ? [...events, ...extraSlotEvents] : events),
   answers: {
@@ -306,6 +315,7 @@ describeStatechart(clusterMachine as unknown as AnyStateMachine, {
     ],
     handOver: () => [undefined],
     evacuation: () => [undefined],
+    load: () => [],
     roster: () => [],
     jobs: () => [],
     ...Object.fromEntries(
@@ -343,10 +353,10 @@ describeStatechart(clusterMachine as unknown as AnyStateMachine, {
         assert.partialDeepStrictEqual(step.answered.input, { taskId: contextOf(step).reports[Number(id.slice(-1))]?.taskId });
       }
     },
-    'an unresponsive member is evicted or abandoned only while the others form a quorum': () => (step) => {
+    'an unresponsive member is evicted or abandoned only while the others form a quorum, and not within its grace': () => (step) => {
       if (!isEvent(step, 'member.unresponsive') || step.toldChildren.length === 0) return;
       const context = contextOf(step);
-      assert.ok(!aliveIn(context).includes(c) && canLose(context.listed, aliveIn(context), [c]));
+      assert.ok(!mayBeSlow(context, c) && !aliveIn(context).includes(c) && canLose(context.listed, aliveIn(context), [c]));
     },
     'a forced recovery is attempted only after every slot has reported, and while a member may be running': () => (step) => {
       if (!step.started.some(({ slot }) => slot === 'rebuildEtcd')) return;
@@ -770,6 +780,8 @@ describeStatechart(clusterMachine as unknown as AnyStateMachine, {
         if (step.answered?.slot === 'rebuildEtcd') return assert.partialDeepStrictEqual(step.move, { output: { kind: 'unconfirmed' } });
         const isRetrying = step.from.matches({ serving: { membership: { rebuilding: 'askingAgain' } } });
         assert.ok(isRetrying ? hasDeadMajority(contextOf(step)) : sinceMs !== null && step.atMs - sinceMs >= limits.quorumLossMs);
+        if (!isRetrying && contextOf(step).isOverloaded && mayLive(contextOf(step)).length >= size)
+          assert.ok(step.atMs - (sinceMs ?? 0) >= limits.quorumLossMs + overloadGraceMs, 'the members may only be slow');
         const phases = reportsOf(step).flatMap(({ taskId, phase }) => (mayLive(contextOf(step)).includes(taskId) ? phase : []));
         const isStranded = phases.length > 0 && phases.every((phase) => ['launching', 'outOfReach', 'abandoned'].includes(phase));
         assert.ok(isFormed(contextOf(step)) || isStranded, 'the bootstrap can still start again by itself');
@@ -836,6 +848,12 @@ describeStatechart(clusterMachine as unknown as AnyStateMachine, {
           assert.equal(sentOf(step, 'leader.changed').length, leads ? 1 : 0);
       }
     },
+    'every container knows whether the host is overloaded': () => (step) => {
+      const { isOverloaded, size } = contextOf(step);
+      for (const { slot, input } of step.started) if (slot === 'container') assert.partialDeepStrictEqual(input, { isOverloaded });
+      if (!isEvent(step, 'load.changed')) assert.equal(isOverloaded, (step.from.context as ClusterContext).isOverloaded);
+      else if (isServing(step)) assert.equal(sentOf(step, 'load.changed').length, size);
+    },
     'an unused offer is declined at once': () => (step) => {
       if (!isEvent(step, 'offer.unused') || !step.from.matches('serving')) return;
       assert.deepEqual(step.toldChildren, [{ id: 'mesosSession', event: { type: 'offers.decline', offerIds: ['O1'], refuseSeconds: 0 } }]);
@@ -850,7 +868,7 @@ describeStatechart(clusterMachine as unknown as AnyStateMachine, {
       const context = step.from.context as ClusterContext;
       const silent = context.listed.find(({ id }) => id === ((step.move as { event: AnyEventObject }).event['memberId'] as string))?.name;
       const owner = Object.values(context.reports).find(({ taskId }) => taskId === silent);
-      const due = owner !== undefined && canLose(context.listed, aliveIn(context), [owner.taskId]);
+      const due = owner !== undefined && !mayBeSlow(context, owner.taskId) && canLose(context.listed, aliveIn(context), [owner.taskId]);
       assert.deepEqual(
         step.toldChildren.map(({ id, event }) => [id, event.type]),
         due ? [[`container-${owner.slot}`, 'condemn']] : [],
@@ -861,7 +879,7 @@ describeStatechart(clusterMachine as unknown as AnyStateMachine, {
       const { listed, reports } = step.from.context as ClusterContext;
       const condemned = step.toldChildren.filter(({ event }) => event.type === 'condemn').map(({ id }) => id);
       const isKnown = Object.values(reports).some(({ taskId }) => taskId === a);
-      assert.deepEqual(condemned, isKnown && canLose(listed, aliveIn(step.from.context as ClusterContext), [a]) ? ['container-0'] : []);
+      assert.deepEqual(condemned, isKnown && !mayBeSlow(contextOf(step), a) && canLose(listed, aliveIn(step.from.context as ClusterContext), [a]) ? ['container-0'] : []);
     },
     'the gateway actor is notified at once if Jupyter dies, but not if another service does': () => (step) => {
       if (!isEvent(step, 'container.died') || !step.from.matches('serving')) return;
@@ -876,7 +894,7 @@ describeStatechart(clusterMachine as unknown as AnyStateMachine, {
       const told = owner === undefined ? [['gateway', 'container.gone']] : [[`container-${owner.slot}`, 'condemn']];
       assert.deepEqual(
         step.toldChildren.map(({ id, event }) => [id, event.type]),
-        told,
+        owner !== undefined && mayBeSlow(contextOf(step), taskId) ? [] : told,
       );
     },
     'a stored cluster of another size is refused and left untouched, unless an operator scaled it': () => (step) => {

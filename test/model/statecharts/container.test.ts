@@ -50,6 +50,7 @@ interface Context {
   keepsJupyter: boolean;
   etcdStarted: boolean;
   initialCluster: string | null;
+  isOverloaded: boolean;
   attempts: number;
   failures: number;
   why: string;
@@ -100,13 +101,18 @@ const phases: readonly (readonly [object | string, ContainerReport['phase']])[] 
   ['holdingBack', 'lost'],
 ];
 
+/** Bounds the search: the load matters only during the setup, and is explored for the first incarnation. */
+const dependsOnLoad = ({ value, context }: Step['to']): boolean =>
+  (context as Context).failures === 0 && /launching|provisioning|starting|catchingUp/.test(JSON.stringify(value));
+
 // The container still sends events to a node watch that has failed, and XState warns about each one.
 mock.method(console, 'warn', () => undefined);
 
 describeStatechart(containerMachine, {
   inputs,
   events: (run): readonly AnyEventObject[] => {
-    const { taskId } = run.snapshot.context as Context;
+    const { taskId, isOverloaded } = run.snapshot.context as Context;
+    if (isOverloaded && !dependsOnLoad(run.snapshot)) return [{ type: 'load.changed', isOverloaded: false }];
     const news = (phase: string, more: object = {}) => ({
       type: 'task.changed',
       news: { taskId, phase, why: `TASK_${phase.toUpperCase()}`, address: null, containerId: null, ...more },
@@ -142,6 +148,8 @@ describeStatechart(containerMachine, {
       { type: 'kernels.listed', kernels: [] },
       { type: 'cpu.short', waitMsPerS: 300 },
       { type: 'cpu.short', waitMsPerS: null },
+      { type: 'load.changed', isOverloaded: false },
+      ...(dependsOnLoad(run.snapshot) ? [{ type: 'load.changed', isOverloaded: true }] : []),
       { type: 'node.silent', why: 'it does not answer in time' },
     ];
   },
@@ -155,7 +163,8 @@ describeStatechart(containerMachine, {
     cleanUp: () => [undefined],
   },
   // `attempts` matters only while the container is alive, unreachable or condemned.
-  shape: ({ address, hostKeyFingerprint, keepsJupyter, etcdStarted, attempts, failures }: Context, { value }) => [
+  shape: ({ address, hostKeyFingerprint, keepsJupyter, etcdStarted, attempts, failures, isOverloaded }: Context, { value }) => [
+    isOverloaded,
     Math.min(failures, 2),
     address,
     hostKeyFingerprint,
@@ -172,6 +181,8 @@ describeStatechart(containerMachine, {
   },
   rests: [
     'wanted',
+    // The cluster chart bounds this wait.
+    'launching.late',
     'alive.joiningEtcd.waitingForTurn',
     'alive.member.follower',
     'alive.member.leader.promoting',
@@ -355,12 +366,12 @@ describeStatechart(containerMachine, {
         if (phase === 'joining' && step.to.matches({ alive: { joiningEtcd: 'catchingUp' } })) assert.ok(known?.etcdStarted);
       };
     },
-    'a launch ends at its deadline, even while the task is being reconciled': (): Judge => {
+    'without an overload, a launch ends at its deadline, even while the task is being reconciled': (): Judge => {
       let sinceMs: number | null = null;
       return ({ to, atMs, from }) => {
         const isLaunching = to.matches('launching');
         if (isLaunching && !from.matches('launching')) sinceMs = atMs;
-        if (isLaunching && sinceMs !== null) assert.ok(atMs - sinceMs < limits.launchMs, `it launches for ${atMs - sinceMs} ms`);
+        if (isLaunching && sinceMs !== null && !(to.context as Context).isOverloaded) assert.ok(atMs - sinceMs < limits.launchMs, `it launches for ${atMs - sinceMs} ms`);
         if (!isLaunching) sinceMs = null;
       };
     },
@@ -398,12 +409,18 @@ describeStatechart(containerMachine, {
         if (!from.matches('alive') || (to.matches({ alive: 'joiningEtcd' }) && !from.matches({ alive: 'joiningEtcd' }))) tries = 0;
         const isTried = ({ slot }: Effect): boolean => slot === 'provision' || slot === 'startEtcd';
         if (answered?.slot === 'startEtcd' && answered.state === 'done') tries = 0;
-        if (answered?.state === 'failed' && isTried(answered)) tries += 1;
-        if (move?.kind === 'wait' && stopped.some(isTried)) tries += 1;
+        const hasFailed = (answered?.state === 'failed' && isTried(answered)) || (move?.kind === 'wait' && stopped.some(isTried));
+        if (hasFailed && !contextOf(step).isOverloaded) tries += 1;
         assert.ok(tries <= limits.provisionAttempts, `it failed for the ${tries}th time`);
         if (taken.some((name) => /(provisioningAgain|startingAgain) after/.test(name)) && to.matches('condemned'))
           assert.equal(tries, limits.provisionAttempts, `evicted after ${tries} attempts`);
       };
+    },
+    'during an overload, no deadline of the setup evicts a container that has attempts left': () => (step) => {
+      const { isOverloaded, attempts } = step.from.context as Context;
+      const isStarting = step.from.matches('launching') || step.from.matches('alive');
+      if (isOverloaded && isStarting && step.move?.kind === 'wait' && attempts < limits.provisionAttempts)
+        assert.ok(!step.to.matches('condemned'));
     },
     'a store failure never evicts a container, and the write is retried after a delay': () => {
       let refusedAtMs: number | null = null;

@@ -21,7 +21,8 @@ describeStatechart(nodeWatchMachine, {
     followReports: () => [],
     tend: () => [null, limits.starvedMsPerS * 0.75, limits.starvedMsPerS * 2].map((cpuWaitMsPerS) => ({ cpuWaitMsPerS })),
   },
-  shape: ({ mayServe, failures }: { mayServe: boolean; failures: number }) => [mayServe, Math.min(failures, limits.healthCheckFailures)],
+  // The full count is explored in only one combination of the other regions.
+  shape: ({ mayServe, failures }: { mayServe: boolean; failures: number }, snapshot) => [mayServe, mayServe && snapshot.matches({ cpu: 'enough', reports: 'following' }) ? failures % (limits.slowHealthCheckFailures + limits.healthCheckFailures) : failures % limits.healthCheckFailures],
   silent: {
     'nodeWatch.care.tending after healthCheckTimeoutMs (2)': 'one that fails once may be busy: the third time in a row is told',
     'nodeWatch.care.tending when tend fails (2)': 'one that fails once may be busy: the third time in a row is told',
@@ -84,12 +85,13 @@ describeStatechart(nodeWatchMachine, {
     'a container is reported after the allowed number of consecutive failed checks, and not before': () => {
       let failures = 0;
       return ({ move, answered, stopped, told }) => {
+        const before = failures;
         const isLate = move?.kind === 'wait' && stopped.some(({ slot }) => slot === 'tend');
         if (answered?.slot === 'tend' && answered.state === 'done') failures = 0;
         if ((answered?.slot === 'tend' && answered.state === 'failed') || isLate) failures += 1;
         const silent = told.filter(({ type }) => type === 'node.silent');
-        assert.equal(silent.length, failures === limits.healthCheckFailures ? 1 : 0);
-        if (failures === limits.healthCheckFailures) failures = 0;
+        assert.equal(silent.length, failures > before && failures % limits.healthCheckFailures === 0 ? 1 : 0);
+        for (const { isOverdue = false } of silent) assert.equal(isOverdue, failures >= limits.slowHealthCheckFailures);
         for (const { why } of silent as unknown as readonly { why: string }[]) assert.notEqual(why, '');
       };
     },

@@ -16,6 +16,7 @@ import { incidentsMachine } from '../../../src/machines/incidents.machine.ts';
 import { jobsMachine } from '../../../src/machines/jobs.machine.ts';
 import { leaderWatchMachine } from '../../../src/machines/leader-watch.machine.ts';
 import { limits } from '../../../src/machines/limits.ts';
+import { loadMachine } from '../../../src/machines/load.machine.ts';
 import { membershipMachine } from '../../../src/machines/membership.machine.ts';
 import { mesosSessionMachine } from '../../../src/machines/mesos-session.machine.ts';
 import { nodeWatchMachine } from '../../../src/machines/node-watch.machine.ts';
@@ -37,6 +38,7 @@ const machines: Readonly<Record<string, AnyStateMachine>> = {
   'incidents.machine.ts': incidentsMachine,
   'jobs.machine.ts': jobsMachine,
   'leader-watch.machine.ts': leaderWatchMachine,
+  'load.machine.ts': loadMachine,
   'membership.machine.ts': membershipMachine,
   'mesos-session.machine.ts': mesosSessionMachine,
   'node-watch.machine.ts': nodeWatchMachine,
@@ -53,6 +55,8 @@ const goesOn = [
   'followReports',
   'watchCharge',
   'guardRoute',
+  'load',
+  'watchPressure',
   'certificates',
   'nodeWatch',
   'mesosSession',
@@ -148,5 +152,7 @@ test('related limits are consistent with each other', () => {
   const { electionMs } = electionTimes({ heartbeatMs: 'auto', electionMs: 'auto', stallMs: 0 });
   assert.ok(limits.settledPollMs <= electionMs, 'a new leader is found before members could elect the next');
   assert.ok(limits.electingPollMs <= 100, 'a new leader is seen within 100 ms');
+  assert.ok(2 * limits.loadSampleMs < limits.unresponsiveMs, 'an overload is measured before it can cause an eviction');
+  assert.ok(limits.overloadHoldMs > limits.unresponsiveMs, 'after an overload, a container has the usual time to respond');
   assert.ok(limits.membershipWaitMs < limits.membershipCallMs);
 });

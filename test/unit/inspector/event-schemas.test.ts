@@ -8,6 +8,7 @@ import { containerMachine } from '../../../src/machines/container.machine.ts';
 import { eventSchemas } from '../../../src/machines/event-schemas.ts';
 import { gatewayMachine } from '../../../src/machines/gateway.machine.ts';
 import { leaderWatchMachine } from '../../../src/machines/leader-watch.machine.ts';
+import { loadMachine } from '../../../src/machines/load.machine.ts';
 import { membershipMachine } from '../../../src/machines/membership.machine.ts';
 import { mesosSessionMachine } from '../../../src/machines/mesos-session.machine.ts';
 import { nodeWatchMachine } from '../../../src/machines/node-watch.machine.ts';
@@ -20,6 +21,7 @@ const machines: readonly AnyStateMachine[] = [
   containerMachine,
   gatewayMachine,
   leaderWatchMachine,
+  loadMachine,
   membershipMachine,
   mesosSessionMachine,
   nodeWatchMachine,

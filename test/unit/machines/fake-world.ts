@@ -10,6 +10,7 @@ import { evacuationMachine } from '../../../src/machines/evacuation.machine.ts';
 import { gatewayMachine } from '../../../src/machines/gateway.machine.ts';
 import { jobsMachine } from '../../../src/machines/jobs.machine.ts';
 import { leaderWatchMachine } from '../../../src/machines/leader-watch.machine.ts';
+import { loadMachine } from '../../../src/machines/load.machine.ts';
 import { membershipMachine } from '../../../src/machines/membership.machine.ts';
 import { nodeWatchMachine } from '../../../src/machines/node-watch.machine.ts';
 import { mesosSessionMachine } from '../../../src/machines/mesos-session.machine.ts';
@@ -246,6 +247,7 @@ export class FakeWorld {
           jobs: jobsMachine.provide({ actors: { loadLedger: fromPromise(() => new Promise<Ledger>(() => undefined)) } }),
           evacuation: evacuationMachine.provide({ actors: { listKernels: slot('listKernels', (): readonly Kernel[] => []) } }),
           takeCharge: slot('takeCharge', (): void => undefined),
+          load: loadMachine.provide({ actors: { watchPressure: fromCallback(() => undefined) } }),
           guardRoute: fromCallback(() => undefined),
           watchCharge: fromCallback(() => undefined),
           loadCluster: slot('loadCluster', (): StoredCluster => ({

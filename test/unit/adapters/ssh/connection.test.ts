@@ -241,3 +241,17 @@ test('a followed command is paused for a second per 16 KiB, and its backlog is d
   await until('the channel is released', () => isReleased);
   assert.deepEqual([lines, pauses.size], [4, 1]);
 });
+
+test('a silent peer is dropped after 8 s, or later while timeouts are stretched', async (t) => {
+  const { port } = await ScriptedServer.start(t);
+  const connects = t.mock.method(Socket.prototype, 'connect');
+  t.mock.timers.enable({ apis: ['setInterval'] });
+  const options = { host: '127.0.0.1', port, username: 'root', privateKeys: [keyPair.privateKey], fingerprint: null };
+  await Promise.all([connect(options), connect({ ...options, stretch: (ms) => 10 * ms })]);
+  // No response can arrive while this synchronous code runs.
+  const droppedAfter = (seconds: number) => {
+    for (let k = 0; k < seconds; k += 1) t.mock.timers.tick(1_000);
+    return connects.mock.calls.map(({ result }) => result?.destroyed).join();
+  };
+  assert.deepEqual([7, 1, 53, 1].map(droppedAfter), ['false,false', 'true,false', 'true,false', 'true,true']);
+});

@@ -10,6 +10,7 @@ import { createClusterStore } from '../../../../src/adapters/store/cluster-store
 import { RegentError } from '../../../../src/domain/errors.ts';
 import type { ClusterStore } from '../../../../src/ports/cluster-store.ts';
 import { closing, opening, type JupyterRoute } from '../../../../src/domain/jupyter/jupyter-route.ts';
+import { until } from '../../../support/deadline.ts';
 
 interface StoredValue {
   readonly value: string;
@@ -97,7 +98,11 @@ class SlowEtcd {
   }
 }
 
-async function withStore(ttlSeconds: number, use: (store: ClusterStore, etcd: SlowEtcd) => Promise<void>): Promise<void> {
+async function withStore(
+  ttlSeconds: number,
+  use: (store: ClusterStore, etcd: SlowEtcd) => Promise<void>,
+  mayRegain = () => false,
+): Promise<void> {
   const etcd = new SlowEtcd();
   etcd.ttlSeconds = ttlSeconds;
   const server = createServer((request, response) => {
@@ -114,7 +119,7 @@ async function withStore(ttlSeconds: number, use: (store: ClusterStore, etcd: Sl
     leaseTtlSeconds: ttlSeconds,
   });
   try {
-    await store.takeCharge({ signal: new AbortController().signal, onDeposed: () => undefined });
+    await store.takeCharge({ signal: new AbortController().signal, onDeposed: () => undefined, mayRegain });
     await use(store, etcd);
   } finally {
     await store.close();
@@ -153,4 +158,17 @@ test('a renewed lease counts from the request, however late the response arrives
     while (performance.now() < endMs) await new Promise((resolve) => setTimeout(resolve, 5));
     assert.equal(store.holdsLease(), false, 'etcd may have given the lease to another daemon');
   });
+});
+
+test('a daemon loads its state only after it has regained the lease', async () => {
+  const check = async (store: ClusterStore, etcd: SlowEtcd): Promise<void> => {
+    [etcd.ttlSeconds, etcd.isHeld] = [0, (body) => body.includes('"lease"')];
+    await until('the daemon competes again', () => etcd.heldCount > 0);
+    await assert.rejects(store.load(), { code: 'REGENT_DEPOSED' });
+    [etcd.ttlSeconds, etcd.isHeld] = [60, () => false];
+    etcd.releaseHeld();
+    await until('it has the lease', () => store.holdsLease());
+    assert.notEqual((await store.load()).generation, '0');
+  };
+  await withStore(3, check, () => true);
 });

@@ -1,0 +1,14 @@
+import { cpus } from 'node:os';
+import type { LoadCounters } from '../domain/monitoring/host-load.ts';
+import { tryRead } from '../util/files.ts';
+
+/** The run queue is that of the whole host, even if this process may use only some CPUs. */
+const cpuCount = Math.max(1, cpus().length);
+
+/** Reads Linux's scheduler statistics of the main thread, and its pressure stall information. A counter that the kernel lacks stays 0. */
+export function readLoadCounters(): LoadCounters {
+  const [runNs = 0, waitNs = 0] = tryRead('/proc/self/schedstat')?.split(' ').map(Number) ?? [];
+  const diskUs = Number(/^full .*total=(\d+)/m.exec(tryRead('/proc/pressure/io') ?? '')?.[1] ?? 0);
+  const runnablePerCpu = Number(/(\d+)\//.exec(tryRead('/proc/loadavg') ?? '')?.[1] ?? 0) / cpuCount;
+  return { atMs: performance.now(), cpuRunMs: runNs / 1e6, cpuWaitMs: waitNs / 1e6, diskWaitMs: diskUs / 1e3, runnablePerCpu };
+}

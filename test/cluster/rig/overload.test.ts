@@ -1,0 +1,101 @@
+/** A cluster beside 16 busy processes per CPU. REGENT_TEST_LOAD_SECONDS sets how long they run. */
+import assert from 'node:assert/strict';
+import { spawn } from 'node:child_process';
+import { availableParallelism } from 'node:os';
+import { after, before, test } from 'node:test';
+import { setTimeout as delay } from 'node:timers/promises';
+import type { ClusterStatus } from '../../../src/domain/monitoring/status.ts';
+import { localApi } from '../../../src/targets/local/access/api.ts';
+import { runCell } from '../../../src/verify/jupyter-probe.ts';
+import { until } from '../../support/deadline.ts';
+import { docker, succeeds } from './lifecycle/etcd-client.ts';
+import { healthy, listen, name, regent, removeCluster, startCluster, tryRegent } from './test-cluster.ts';
+
+const loadMs = 1_000 * Number(process.env['REGENT_TEST_LOAD_SECONDS'] ?? 120);
+
+/** Each process has its own session, because Linux may share the CPU between sessions. It also ends by itself. */
+function startLoad(): Disposable & { readonly isOver: () => boolean } {
+  const endMs = performance.now() + loadMs;
+  const children = Array.from({ length: 16 * availableParallelism() }, () =>
+    spawn('bash', ['-c', `while ((SECONDS < ${loadMs / 1_000})); do :; done`], { detached: true, stdio: 'ignore' }),
+  );
+  return { isOver: () => performance.now() > endMs, [Symbol.dispose]: () => children.forEach((child) => child.kill()) };
+}
+
+const status = async (): Promise<ClusterStatus> => JSON.parse((await tryRegent('status', '--json')).stdout || '{}') as ClusterStatus;
+const taskIdsOf = ({ containers }: ClusterStatus): readonly string[] => containers.map(({ taskId }) => taskId).toSorted();
+
+before(() => startCluster([]));
+after(removeCluster);
+
+test('an overload costs no container, kernel, daemon, save or job, and `status` answers', async (t) => {
+  const first = await healthy();
+  const token = await regent('token');
+  const request = (method: string, path: string, body: object): Promise<Response> =>
+    fetch(`http://${listen}/api/${path}?token=${token}`, { method, body: JSON.stringify(body), signal: AbortSignal.timeout(30_000) });
+  const session = await request('POST', 'sessions', { path: 'slow.ipynb', type: 'notebook', kernel: { name: 'python3' } });
+  const { kernel } = (await session.json()) as { kernel: { id: string } };
+  const run = (code: string): Promise<string> => runCell(`ws://${listen}/api/kernels/${kernel.id}/channels?token=${token}`, code, true);
+  const kernelPid = await run('import os, time; print(os.getpid())');
+  const cells = [{ id: 'a', cell_type: 'code', source: '6 * 7', metadata: {}, outputs: [], execution_count: null }];
+  await request('PUT', 'contents/due.ipynb', { type: 'notebook', content: { cells, metadata: {}, nbformat: 4, nbformat_minor: 5 } });
+  await regent('jobs add', 'due.ipynb', '--schedule', `${new Date(Date.now() + 75_000).getUTCMinutes()} * * * *`, '--timezone', 'UTC');
+  run(`end = time.time() + ${loadMs / 1_000}\nwhile time.time() < end: pass\nfinished = True`).catch(() => undefined);
+  await until('the cell runs', async () => (await healthy()).containers.some(({ kernels }) => kernels?.[0]?.busy), 20_000, 250);
+
+  using load = startLoad();
+  async function repeat<T>(what: string, probe: () => Promise<T>): Promise<ReadonlySet<T>> {
+    const results: (readonly [T, number])[] = [];
+    while (!load.isOver()) {
+      const beganMs = performance.now();
+      results.push([await probe(), Math.round(performance.now() - beganMs)]);
+      await delay(2_000);
+    }
+    t.diagnostic(`${what}: ${results.map(([result, ms]) => `${String(result)} in ${ms} ms`).join(', ')}`);
+    return new Set(results.map(([result]) => result));
+  }
+  const [pids, saves] = await Promise.all([
+    repeat('status', async () => (await status()).pid),
+    repeat('saves', async () => (await request('PUT', 'contents/slow.txt', { type: 'file', format: 'text', content: 'saved' })).ok),
+  ]);
+
+  const last = await healthy();
+  assert.deepEqual([taskIdsOf(last), last.pid], [taskIdsOf(first), first.pid]);
+  assert.deepEqual((await regent('logs', 'daemon', '--lines', '9999')).match(/host\.overloaded|quorum\.lost/g), ['host.overloaded']);
+  assert.equal(
+    await until('the cell has finished', () => run('finished and print(os.getpid())').catch(() => null), 120_000, 500),
+    kernelPid,
+  );
+  assert.deepEqual(pids, new Set([first.pid]));
+  assert.deepEqual(saves, new Set([true]));
+  const ended = async () => JSON.parse(await regent('jobs show', 'due', '--json')).job.runs.find(({ endedMs }) => endedMs !== null);
+  assert.equal((await until('the job has run', ended, 120_000, 1_000)).status, 'succeeded');
+});
+
+test('a leader that is killed during an overload is replaced, and no other container is', async (t) => {
+  const first = await healthy();
+  const leader = first.containers.find(({ taskId }) => taskId === first.leader)?.containerId ?? assert.fail();
+  {
+    using load = startLoad();
+    const awaitStatus = (what: string, holds: (now: ClusterStatus) => boolean): Promise<unknown> =>
+      until(
+        what,
+        () =>
+          localApi(name)
+            .status()
+            .then(holds, () => false),
+        loadMs,
+        3_000,
+      );
+    await awaitStatus('the overload is noticed', ({ isOverloaded }) => isOverloaded === true);
+    const killedMs = performance.now();
+    await succeeds(docker('kill', leader));
+    await awaitStatus('its replacement has an agent', ({ containers }) =>
+      containers.some(({ taskId, agent }) => agent !== null && !taskIdsOf(first).includes(taskId)),
+    );
+    t.diagnostic(`the replacement was launched after ${Math.round(performance.now() - killedMs)} ms`);
+    assert.equal(load.isOver(), false);
+  }
+  const kept = taskIdsOf(await healthy([leader])).filter((taskId) => taskIdsOf(first).includes(taskId));
+  assert.equal(kept.length, 2);
+});

@@ -1,0 +1,34 @@
+/** The model of the load statechart. */
+import assert from 'node:assert/strict';
+import { limits } from '../../../src/machines/limits.ts';
+import { loadMachine } from '../../../src/machines/load.machine.ts';
+import { describeStatechart, fieldsOf } from './statechart.ts';
+
+describeStatechart(loadMachine, {
+  inputs: [undefined],
+  events: () => [true, false].map((isSevere) => ({ type: 'pressure.measured', resource: 'cpu', waitMsPerS: 900, isSevere })),
+  answers: { watchPressure: () => [] },
+  rests: ['normal'],
+  goesOn: ['watchPressure'],
+  laws: {
+    'severe pressure begins an overload, any pressure prolongs it, and the cluster is notified of each change': () => {
+      let untilMs = 0;
+      let wasOverloaded = false;
+      return ({ move, atMs, told }) => {
+        if (move?.kind === 'event' && (wasOverloaded || move.event['isSevere'] === true)) untilMs = atMs + limits.overloadHoldMs;
+        const isOverloaded = atMs < untilMs;
+        const changes = told.filter(({ type }) => type === 'load.changed');
+        assert.deepEqual(changes, isOverloaded === wasOverloaded ? [] : [{ type: 'load.changed', isOverloaded }]);
+        wasOverloaded = isOverloaded;
+      };
+    },
+    'an overload is reported, unless another has ended recently': () => {
+      let endedMs = -Infinity;
+      return (step) => {
+        if (step.from.matches('overloaded')) endedMs = step.atMs;
+        const isNew = step.to.matches('overloaded') && step.atMs - endedMs >= limits.overloadWarnAgainMs;
+        assert.equal(fieldsOf(step, 'host.overloaded').length, Number(isNew));
+      };
+    },
+  },
+});
