@@ -38,6 +38,9 @@ def notebooks(volume, tmp_path, monkeypatch):
     redirect_state(monkeypatch, shared, tmp_path / "settings")
     (root := volume / "notebooks").mkdir()
     monkeypatch.chdir(root)
+    # Jupyter keeps a read-only folder's checkpoints at a fixed temporary path, which another account's run may own.
+    (temporary := tmp_path / "temporary").mkdir()
+    monkeypatch.setattr("tempfile.tempdir", str(temporary))
     with write_permissions_enforced():
         yield root
 

@@ -1,6 +1,7 @@
 """Histories that earlier releases wrote. See releases/README.md."""
 
 import json
+import os
 import tarfile
 import time
 from pathlib import Path
@@ -23,6 +24,9 @@ async def test_every_version_and_deletion_is_restored_as_by_the_release_that_wro
     monkeypatch.setattr(time, "time", lambda: expected["time"] + time.monotonic() - started)
     with tarfile.open(FOLDER / f"{release}.tar.gz") as archive:
         archive.extractall(notebooks.parent, filter="tar")
+    # Root wrote the fixture. As on a share, the recorded owner must be the account that restores.
+    index = notebooks.parent / ".jupyter/versions/index.jsonl"
+    index.write_bytes(index.read_bytes().replace(b':0:0::"', f':{os.geteuid()}:{os.getegid()}::"'.encode()))
     set_limit(1024)
     manager = Manager()
     if runs_upkeep:
