@@ -24,7 +24,14 @@ const titlesByFile: Readonly<Record<string, readonly string[]>> = {
     'a terminal gets what arrived before its client closed',
     'a terminal gets the input of a client that left before it was attached',
   ],
-  'jupyter/features/outputs': ['kept outputs in real containers', 'outputs'],
+  'jupyter/features/outputs': [
+    'kept outputs in real containers',
+    'outputs follow a rename',
+    'a read-only or damaged file is left alone',
+    'unsaved code of a client without the plugin is offered',
+    'neither a console nor a deleted cell reaches the file',
+    'after Run All, a closed browser and a killed leader',
+  ],
   'jupyter/features/share-errors': ['one failed lookup on the share'],
 };
 
