@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
+import { setTimeout as delay } from 'node:timers/promises';
 import { until } from '../../support/deadline.ts';
 import { isFullRun } from '../../support/extent.ts';
 import { createVolume, type Volume } from './share-cache/volume.ts';
@@ -77,7 +78,9 @@ describe('unblocking the heal', { skip: process.getuid?.() === 0 ? false : 'need
       gluster volume set share self-heal-daemon on; gluster volume heal share info; gluster volume set share self-heal-daemon off
       rm ${volume.brick(1)}/.glusterfs/second-name; echo saved >${share}/file; test ! -e ${brick}/file`);
     await until('the brick has logged the error', async () => /inode cache/.test(await unblock()), 30_000, 500);
-    await volume.heal();
+    // A busy brick can miss the second in which the cache is empty, so keep-bricks.sh repeats the script until the heal is done.
+    const healed = volume.heal().then(() => true);
+    while (!(await Promise.race([healed, delay(5_000, false)]))) await unblock();
     await volume.sh(`cd ${share}; setpriv --reuid=1000 --regid=1000 --clear-groups sh -c 'echo later >second'`);
     assert.equal(await volume.sh(`cat ${brick}/file ${brick}/second`), 'saved\nlater\n');
     assert.equal(await inodeLimit(), limit);
