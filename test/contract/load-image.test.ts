@@ -66,7 +66,7 @@ test('Docker gets only new layers, and each image is complete', { skip: skipUnle
       return command(isRefused && program === 'bash' ? 'false' : program, args, options);
     };
     await loadImage(run, engine, archive);
-    assert.equal(words.filter((word) => word.startsWith('--exclude')).length, skipped, tag);
+    assert.equal(words.join().split('/layer.tar').length - 1, skipped, tag);
     assert.equal(words.includes('--input'), skipped === 0 || isRefused, `whether all of ${tag} was loaded`);
     const read = `docker "$@" export $(docker "$@" create ${tag}) | tar -xO ${files.join(' ')}`;
     assert.equal(await command('sh', ['-c', read, 'sh', ...engine]), files.toSorted().join(''));

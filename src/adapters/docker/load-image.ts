@@ -2,14 +2,18 @@
  * Loads an image archive into a Docker that is in use. `docker load` first copies the whole archive to its disk, which delays the writes of
  * etcd and the share. A new image usually differs only in its top layers, so the others are left out.
  */
-import { mkdtemp, rm } from 'node:fs/promises';
-import { join } from 'node:path';
 
 /** Runs a program, and resolves to its output. */
 type Run = (program: string, args: readonly string[], options?: { readonly timeoutMs: number }) => Promise<string>;
 
 const slowStep = { timeoutMs: 600_000 };
-const loadFolder = 'tar --create --directory "$0" . | docker "$@" load --quiet';
+/** The archive may set the mode of the folder that it is extracted to, so that folder is inside the private one. */
+const loadWithout = `set -euo pipefail
+  archive=$1 excluded=$2 && shift 2
+  folder=$(mktemp --directory /var/tmp/regent-layers-XXXXXX)
+  trap 'rm -rf "$folder"' EXIT
+  tar --extract --file "$archive" --directory "$folder" --one-top-level=image --exclude-from=- <<<"$excluded"
+  tar --create --directory "$folder/image" . | docker "$@" load --quiet`;
 
 /** @param engine the options of `docker` that select the engine */
 export async function loadImage(run: Run, engine: readonly string[], archive: string): Promise<void> {
@@ -22,16 +26,8 @@ export async function loadImage(run: Run, engine: readonly string[], archive: st
 async function loadNewLayers(run: Run, engine: readonly string[], archive: string): Promise<boolean> {
   const known = await knownLayers(run, engine, archive);
   if (known.length === 0) return false;
-  const folder = await mkdtemp('/var/tmp/regent-layers-');
-  try {
-    // The archive may set the mode of the folder that it is extracted to, so that folder is inside the private one.
-    const options = ['--directory', folder, '--one-top-level=image', ...known.map((path) => `--exclude=${path}`)];
-    await run('tar', ['--extract', '--file', archive, ...options], slowStep);
-    await run('bash', ['--norc', '-o', 'pipefail', '-c', loadFolder, join(folder, 'image'), ...engine], slowStep);
-    return true;
-  } finally {
-    await rm(folder, { recursive: true, force: true });
-  }
+  await run('bash', ['--norc', '-c', loadWithout, 'bash', archive, known.join('\n'), ...engine], slowStep);
+  return true;
 }
 
 /** The paths of the archive's lowest layers, as far as a loaded image begins with the same ones. */
