@@ -134,12 +134,12 @@ export class DeployedCluster {
     await this.healthy();
   }
 
-  /** Asserts that `verify` checks and passes C1 to C9. Only unanswered probes are retried: all hosts share this machine's CPUs. */
+  /** Asserts that `verify` checks and passes C1 to C9. Only timeouts are retried: all hosts share this machine's CPUs. */
   async verify(attempts = 3): Promise<void> {
     const { exitCode, stdout, stderr } = await this.attempt('verify', '--json');
     const { conditions = [], notChecked } = JSON.parse(stdout || '{}') as Partial<Verification>;
     const failures = conditions.flatMap(({ failed }) => failed);
-    const hasTimedOut = failures.length > 0 && failures.every((failure) => /in time|timeout|timed out|did not answer/.test(failure));
+    const hasTimedOut = failures.length > 0 && failures.every((failure) => /in time|timeout|timed out/.test(failure));
     if (hasTimedOut && attempts > 1) {
       process.stderr.write(`repeating verify: ${failures.join('; ')}\n`);
       await this.healthy();
