@@ -10,5 +10,7 @@ export function readLoadCounters(): LoadCounters {
   const [runNs = 0, waitNs = 0] = tryRead('/proc/self/schedstat')?.split(' ').map(Number) ?? [];
   const diskUs = Number(/^full .*total=(\d+)/m.exec(tryRead('/proc/pressure/io') ?? '')?.[1] ?? 0);
   const runnablePerCpu = Number(/(\d+)\//.exec(tryRead('/proc/loadavg') ?? '')?.[1] ?? 0) / cpuCount;
-  return { atMs: performance.now(), cpuRunMs: runNs / 1e6, cpuWaitMs: waitNs / 1e6, diskWaitMs: diskUs / 1e3, runnablePerCpu };
+  // The unit is a hundredth of a second.
+  const nicedMs = (10 * Number(/^cpu +\d+ (\d+)/.exec(tryRead('/proc/stat') ?? '')?.[1] ?? 0)) / cpuCount;
+  return { atMs: performance.now(), cpuRunMs: runNs / 1e6, cpuWaitMs: waitNs / 1e6, diskWaitMs: diskUs / 1e3, nicedMs, runnablePerCpu };
 }

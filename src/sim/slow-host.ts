@@ -36,7 +36,7 @@ export class SlowHost {
   counters(): LoadCounters {
     const atMs = this.#world.clock.now();
     const cpuWaitMs = this.#waitedBeforeMs + Math.min(atMs, this.#period.untilMs) - this.#period.fromMs;
-    return { atMs, cpuRunMs: 0, cpuWaitMs, diskWaitMs: 0, runnablePerCpu: 0 };
+    return { atMs, cpuRunMs: 0, cpuWaitMs, diskWaitMs: 0, nicedMs: 0, runnablePerCpu: 0 };
   }
 
   /** The caller must log the fault next. */

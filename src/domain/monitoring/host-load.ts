@@ -9,6 +9,8 @@ export interface LoadCounters {
   readonly cpuWaitMs: number;
   /** How long all of the host's active processes were waiting for I/O at once. */
   readonly diskWaitMs: number;
+  /** How long the average CPU has run processes of lowered priority, such as kernels. */
+  readonly nicedMs: number;
   /** The host's runnable threads per CPU at this moment. */
   readonly runnablePerCpu: number;
 }
@@ -22,7 +24,7 @@ export interface Pressure {
 
 /** On a busy host, a process waits a few times as long as it runs. Only the wait beyond that counts. */
 const ordinaryWaitPerRun = 4;
-const thresholdsMsPerS = { severeCpu: 500, cpu: 200, disk: 800 };
+const thresholdsMsPerS = { severeCpu: 500, cpu: 200, disk: 800, niced: 300 };
 const runQueueThresholds = { severe: 12, any: 6 };
 
 /** The readings that `pressureOf` needs. A burst of writes or of new processes is over within that many. */
@@ -39,8 +41,10 @@ export function pressureOf(readings: readonly LoadCounters[]): Pressure | null {
   if (isWindowFull && diskWait >= thresholdsMsPerS.disk) return { resource: 'disk', waitMsPerS: diskWait, isSevere: true };
 
   const excess = rate('cpuWaitMs') - ordinaryWaitPerRun * rate('cpuRunMs');
-  // A daemon that is idle or has priority hardly waits, although the containers do. The run queue still shows that.
-  const queued = isWindowFull ? Math.max(1, Math.min(...readings.map(({ runnablePerCpu }) => runnablePerCpu))) : 1;
+  // A daemon that is idle or has priority hardly waits, although the containers do. The run queue still shows that, unless it
+  // consists of a notebook's threads, which yield to the rest of the cluster however many they are.
+  const countsQueue = isWindowFull && rate('nicedMs', first) < thresholdsMsPerS.niced;
+  const queued = countsQueue ? Math.max(1, Math.min(...readings.map(({ runnablePerCpu }) => runnablePerCpu))) : 1;
   if (excess < thresholdsMsPerS.cpu && queued < runQueueThresholds.any) return null;
   return {
     resource: 'cpu',

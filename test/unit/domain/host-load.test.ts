@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { pressureOf } from '../../../src/domain/monitoring/host-load.ts';
 
-const zero = { atMs: 0, cpuRunMs: 0, cpuWaitMs: 0, diskWaitMs: 0, runnablePerCpu: 0 };
+const zero = { atMs: 0, cpuRunMs: 0, cpuWaitMs: 0, diskWaitMs: 0, nicedMs: 0, runnablePerCpu: 0 };
 
 for (const [name, counters, expected] of [
   ['an idle host has no pressure', {}, null],
@@ -26,3 +26,6 @@ for (const [name, counter, values, expected] of [
   ['a daemon with priority notices a long run queue', 'runnablePerCpu', [20, 21, 20], { resource: 'cpu', waitMsPerS: 950, isSevere: true }],
 ] as const)
   test(name, () => assert.deepEqual(pressureOf(values.map((value, k) => ({ ...zero, atMs: 2_000 * k, [counter]: value }))), expected));
+
+test("a notebook's many threads cause no pressure", () =>
+  assert.equal(pressureOf([0, 2_000, 4_000].map((atMs) => ({ ...zero, atMs, nicedMs: 0.45 * atMs, runnablePerCpu: 50 }))), null));
