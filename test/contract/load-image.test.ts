@@ -69,6 +69,6 @@ test('Docker gets only new layers, and each image is complete', { skip: skipUnle
     assert.equal(words.join().split('/layer.tar').length - 1, skipped, tag);
     assert.equal(words.includes('--input'), skipped === 0 || isRefused, `whether all of ${tag} was loaded`);
     const read = `docker "$@" export $(docker "$@" create ${tag}) | tar -xO ${files.join(' ')}`;
-    assert.equal(await command('sh', ['-c', read, 'sh', ...engine]), files.toSorted().join(''));
+    assert.equal(await command('sh', ['-c', read, 'sh', ...engine]), files.toSorted((a, b) => a.localeCompare(b)).join(''));
   }
 });
