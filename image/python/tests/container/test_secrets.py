@@ -1,4 +1,5 @@
 import asyncio
+import base64
 import html
 import json
 import threading
@@ -66,7 +67,8 @@ def test_an_escaped_value_is_masked(write):
         (["abcdef"], "abcabcdef abcdefabcdef abc", "abc*** ****** abc"),
         (["abcdef", "abcdefgh", "ghijkl"], "abcdefghijkl abcdefg", "*** ***g"),
         (["db://u:p%40ssword@h/d", "x://["], "password=p@ssword p%40ssword", "password=*** ***"),
-        (["abcdefghijklmnopqrstuvwxyz"], "abcdefghijklmnopqr... abcdefg... abcdefghijklmnopqr!", "*** abcdefg... abcdefghijklmnopqr!"),
+        (["abcdefghijklmnopqrstuvwxyz"], "abcdefghijklmnopqr... abcdefg... abcdefghijklmnopqr!", "*** abcdefg... ***!"),
+        (["P@ssw0rd-Walnut-77"], "ssw0rd-Walnut-77@db, a Walnut, 0rd-Waln", "***@db, a Walnut, ***"),
         (["ab\ncd\nef\n"], "ab\ncd\nef\nab\r\ncd\r\nef ab\n", "***\n*** ab\n"),
         (["{\n  first line\n  second line\n}"], "{ second line }", "{ *** }"),
     ],
@@ -128,3 +130,45 @@ def test_what_a_kernel_writes_to_the_log_of_its_container_is_masked(tmp_path, mo
         return "".join(capfd.readouterr())
 
     assert asyncio.run(read_log()) == "crashed with ***.\n"
+
+
+DATABASE = "postgresql://reports:P%40ssw0rd-Walnut-77@db-1.example.org:5432/production?sslmode=require"
+WEBHOOK = "https://hooks.example.org/services/T01AB2CD3/B04EF5GH6/x7Kq9ZpL2mVw8RtY4nBc6DfH"
+ACCOUNT = json.dumps({"type": "service_account", "token_uri": "https://example.org/token", "private_key": "MIIEvQ/IBAD+ANBg\nkq9w0BAQEF"})
+ODBC = "Server=db.example.org;Database=sales_2026;Pwd={purple monkey dishwasher}"
+
+
+@pytest.mark.parametrize(
+    ("value", "part"),
+    [
+        (DATABASE, "ssw0rd-Walnut-77"),
+        (DATABASE, "ssw0rd-walnut-77"),
+        ("db://u:ab/cd-Walnut-77@h/d", "cd-Walnut-7"),
+        ("Xy@k9Lm2q", "k9Lm2q"),
+        ("P@sswordnut", "sswordnut@"),
+        (WEBHOOK, WEBHOOK.partition(".org")[2]),
+        (WEBHOOK, "9ZpL2mVw"),
+        ("https://example.org/our-own-topic", "/our-own-topic"),
+        ("https://example.org/?a=1&sig=Zp%2FL2mVw8R", "Zp/L2mVw8R"),
+        (ACCOUNT, "vQ/IBAD+AN"),
+        (ODBC, "monkey dishwasher"),
+        (VALUE, html.escape(VALUE[2:-2])),
+        ("这是一个很长很长的数据库密码", json.dumps("很长很长的数据库密码")[1:-1]),
+        ("hunter22", b"hunter22".hex()),
+    ],
+)
+def test_a_part_of_a_value_is_masked(value, part):
+    assert Masker([value]).text(f"({part})") == "(***)"
+
+
+@pytest.mark.parametrize("user", ["a", "ab", "abc"])
+def test_a_password_is_masked_within_base64(user):
+    before, after = Masker([DATABASE]).text(base64.b64encode(f"{user}:P@ssw0rd-Walnut-77".encode()).decode()).split("***")
+    assert len(before) <= 6
+    assert len(after.rstrip("=")) <= 1
+
+
+def test_ordinary_text_stays_readable():
+    text = """postgresql://other@db-1.example.org:5432/production?sslmode=require is for reports in production-like sales_2026.
+        https://hooks.example.org/services/ {"type": "service_account"} a dishwasher on 2026-01-15: 0.12345678 ------------"""
+    assert Masker([DATABASE, WEBHOOK, ACCOUNT, ODBC, "production-X9", "k2026-01-15", "a12345678b", "a--------b"]).text(text) == text

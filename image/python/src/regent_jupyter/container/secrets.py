@@ -1,49 +1,27 @@
 """The secrets of `regent secrets set`: their environment variables, and their masking in what a job stores."""
 
 import copy
-import html
-import json
 import os
 import re
-from collections.abc import Callable, Iterable, Mapping
-from typing import Any, Self
-from urllib.parse import quote, quote_plus, unquote
+from bisect import bisect_left
+from collections.abc import Iterable, Mapping
+from functools import lru_cache
+from typing import Any
 
 from . import settings
+from .secret_forms import MIN_LENGTH, PART_LENGTH, is_ordinary, parts_of, spellings_of
+
+Span = tuple[int, int]
 
 # Names the secrets that a process was started with, which may since have been changed or removed.
 NAMES_VARIABLE = "REGENT_SECRET_NAMES"
 MASK = "***"
-MIN_LENGTH = 6
-# pandas shows only the start of a long value, followed by the ellipsis.
-ELLIPSIS = "..."
-SHORTENED_LENGTHS = range(16, 100)
-PASSWORD_IN_URL = re.compile(r"://[^\s:/@]*:([^\s/]+)@")
+# Every match contains ANCHOR_LENGTH characters that start at a multiple of STRIDE, so a search skips the other positions.
+STRIDE = 3
+ANCHOR_LENGTH = MIN_LENGTH - STRIDE + 1
 COLORS = re.compile(r"\x1b\[[0-9;]*[A-Za-z]")
 # These hold base64, which a chance match would corrupt.
 BINARY_TYPES = re.compile(r"image/(?!svg)|audio/|video/|application/pdf")
-
-# How programs commonly write a string inside other text.
-ESCAPES: tuple[Callable[[str], str], ...] = (
-    str,
-    lambda text: repr(text)[1:-1],
-    lambda text: repr(text + '"')[1:-2],
-    lambda text: repr(text.encode(errors="replace"))[2:-1],
-    lambda text: json.dumps(text)[1:-1],
-    lambda text: json.dumps(text, ensure_ascii=False)[1:-1],
-    # The JSON of pandas, and of Plotly.
-    lambda text: json.dumps(text)[1:-1].replace("/", "\\/"),
-    lambda text: re.sub("[<>/]", lambda found: f"\\u{ord(found[0]):04x}", json.dumps(text)[1:-1]),
-    html.escape,
-    lambda text: html.escape(text, quote=False),
-    # The HTML of Jinja.
-    lambda text: html.escape(text, quote=False).replace('"', "&#34;").replace("'", "&#39;"),
-    lambda text: quote(text, errors="replace"),
-    lambda text: quote(text, safe="", errors="replace"),
-    lambda text: quote_plus(text, errors="replace"),
-    # A terminal, as in `!command`.
-    lambda text: text.replace("\n", "\r\n"),
-)
 
 
 def secret_environment() -> dict[str, str]:
@@ -56,34 +34,33 @@ def secret_environment() -> dict[str, str]:
     return secrets | {NAMES_VARIABLE: ",".join(secrets)} if secrets else {}
 
 
-def _spellings(value: str) -> set[str]:
-    """
-    Returns the forms in which a secret may appear in output: the value, each of its lines and the passwords of its URLs. Each is escaped up
-    to twice, as for a repr inside HTML.
-    """
-    whole = value.strip() if len(value.strip()) >= MIN_LENGTH else value
-    passwords = PASSWORD_IN_URL.findall(value)
-    texts = {text for text in (whole, *map(str.strip, value.splitlines()), *passwords, *map(unquote, passwords)) if len(text) >= MIN_LENGTH}
-    for _ in range(2):
-        texts = {escape(text) for text in texts for escape in ESCAPES}
-    shortened = {whole[:length] + ELLIPSIS for length in SHORTENED_LENGTHS if length < len(whole)}
-    return texts | shortened | {html.escape(text, quote=False) for text in shortened}
+def _merged(spans: list[Span]) -> list[Span]:
+    """Sorts the spans, and merges those that overlap."""
+    merged: list[Span] = []
+    for start, end in sorted(spans):
+        if merged and start < merged[-1][1]:
+            merged[-1] = merged[-1][0], max(end, merged[-1][1])
+        else:
+            merged.append((start, end))
+    return merged
 
 
 class Masker:
     def __init__(self, values: Iterable[str]) -> None:
-        # Most spellings of a value start alike, so one search rules them all out.
         self._by_head: dict[str, set[str]] = {}
+        self._parts: set[str] = set()
         for value in values:
-            for spelling in _spellings(value):
+            self._parts |= parts_of(value)
+            for spelling in spellings_of(value):
                 self._by_head.setdefault(spelling[:MIN_LENGTH], set()).add(spelling)
-        self._short_heads = {head[:length] for head in self._by_head for length in range(1, MIN_LENGTH)}
-        self._longest = max((len(each) for group in self._by_head.values() for each in group), default=0)
+        self._sorted = sorted(self._parts.union(*self._by_head.values()))
+        self._anchors = {each[start : start + ANCHOR_LENGTH] for each in self._sorted for start in range(STRIDE)}
+        self._longest = max(map(len, self._sorted), default=0)
 
-    @classmethod
-    def current(cls, environment: Mapping[str, str] = os.environ) -> Self:
+    @staticmethod
+    def current(environment: Mapping[str, str] = os.environ) -> "Masker":
         """Returns a masker for the secrets in a process's environment."""
-        return cls(environment.get(name, "") for name in environment.get(NAMES_VARIABLE, "").split(","))
+        return _shared_masker(tuple(environment.get(name, "") for name in environment.get(NAMES_VARIABLE, "").split(",")))
 
     def text(self, text: str) -> str:
         """Replaces each value with the mask. If color codes interrupt a value, the text loses its colors."""
@@ -119,25 +96,28 @@ class Masker:
     def settled_length(self, text: str) -> int:
         """Returns how much of the text can be masked without knowing what follows it."""
         for index in range(max(0, len(text) - self._longest), len(text)):
-            head = text[index : index + MIN_LENGTH]
-            if head in self._short_heads or any(each.startswith(text[index:]) for each in self._by_head.get(head, ())):
-                return next((start for start, end in self._spans(text) if start < index < end), index)
+            if self._begins_match(text[index : index + PART_LENGTH]) and self._begins_match(text[index:]):
+                return next((start for start, end in self._spans(text, is_complete=False) if start < index < end), index)
         return len(text)
 
-    def _spans(self, text: str) -> list[tuple[int, int]]:
-        """Finds the values, in order. Overlapping ones are merged, so that no part of either remains."""
-        found: list[tuple[int, int]] = []
-        for head, spellings in self._by_head.items():
-            start = -1
-            while (start := text.find(head, start + 1)) >= 0:
-                found += [(start, start + len(each)) for each in spellings if text.startswith(each, start)]
-        merged: list[tuple[int, int]] = []
-        for start, end in sorted(found):
-            if merged and start < merged[-1][1]:
-                merged[-1] = merged[-1][0], max(end, merged[-1][1])
-            else:
-                merged.append((start, end))
-        return merged
+    def _begins_match(self, text: str) -> bool:
+        index = bisect_left(self._sorted, text)
+        return index < len(self._sorted) and self._sorted[index].startswith(text)
+
+    def _spans(self, text: str, is_complete: bool = True) -> list[Span]:
+        """Finds what to mask, in order. In an incomplete text, an ordinary part counts too, because it may still grow."""
+        anchors = self._anchors
+        if not anchors:
+            return []
+        spellings: list[Span] = []
+        parts: list[Span] = []
+        for anchor in (index for index in range(0, len(text), STRIDE) if text[index : index + ANCHOR_LENGTH] in anchors):
+            for start in range(max(0, anchor - STRIDE + 1), anchor + 1):
+                if group := self._by_head.get(text[start : start + MIN_LENGTH]):
+                    spellings += [(start, start + len(each)) for each in group if text.startswith(each, start)]
+                if text[start : start + PART_LENGTH] in self._parts:
+                    parts.append((start, start + PART_LENGTH))
+        return _merged(spellings + [(start, end) for start, end in _merged(parts) if not (is_complete and is_ordinary(text[start:end]))])
 
     def _replace(self, text: str) -> str:
         kept: list[str] = []
@@ -180,6 +160,10 @@ class Masker:
                 texts = [expected] + [""] * (len(texts) - 1)
             for chunk, text in zip(chunks, texts, strict=True):
                 chunk["text"] = text
+
+
+# The supervisor masks the log of every kernel, and the index of a large secret takes megabytes.
+_shared_masker = lru_cache(1)(Masker)
 
 
 class MaskedStream:
