@@ -34,7 +34,7 @@ function writeFiles(): void {
   const times = (day: number): object =>
     Object.fromEntries(['lastDueMs', 'startedMs', 'endedMs'].map((field) => [field, Date.UTC(2026, 5, day, 6)]));
   const runs = [
-    { number: 1, status: 'succeeded', reason: null, result, ...times(1) },
+    { number: 1, key: 'k', status: 'succeeded', reason: null, result, ...times(1) },
     { number: 2, status: 'failed', reason: 'cell 2: OperationalError: connection refused', result: null, ...times(2) },
   ];
   const job = { id: 'a', name: 'sales', notebook: 'sales.ipynb', timezone: 'UTC', isPaused: false, nextMs: null, runs };
@@ -152,8 +152,10 @@ test('links from another site and from the report open for a reader who is logge
   };
   assert.equal((await page.context().cookies()).find(({ name }) => name.startsWith('username'))?.sameSite, 'Strict');
   await follow(page);
-  await page.locator('a[href^="?file"]', { hasText: 'figures' }).click();
-  await page.getByText('all figures').waitFor();
+  write('root/data/a b.txt', 'overwritten');
+  const [tab] = await Promise.all([page.waitForEvent('popup'), page.locator('a[href*="?file"]', { hasText: 'figures' }).click()]);
+  await tab.getByText('all figures').waitFor();
+  await tab.close();
   await using stranger = await newPage(page.context().browser() ?? assert.fail());
   await follow(stranger);
   await stranger.waitForURL(/\/login\?next=/);

@@ -44,9 +44,11 @@ def run(root, monkeypatch, tmp_path):
             await asyncio.sleep(0.05)
         return (await runs.report(["k"], []))["k"]
 
-    def execute(*sources, meanwhile=None, parameters=None, timeout_ms=300_000, **order):
+    def execute(*sources, meanwhile=None, parameters=None, timeout_ms=300_000, tags=None, **order):
         if sources:
             cells = [v4.new_code_cell(source, metadata={"tags": [] if index else ["parameters"]}) for index, source in enumerate(sources)]
+            for index, tag in (tags or {}).items():
+                cells[index].metadata.tags.append(tag)
             nbformat.write(v4.new_notebook(cells=cells), root / ORDER["notebook"])
         return asyncio.run(supervise(ORDER | {"parameters": parameters or {}, "timeoutMs": timeout_ms} | order, meanwhile))
 
@@ -281,4 +283,130 @@ def test_the_reason_names_what_egress_blocked_even_after_a_long_error(run):
     hint = f"{refusals.BLOCKED} db.test is not listed"
     reason = run(f"import sys; print({hint!r}, file=sys.stderr); raise OSError('x' * 999)")["reason"]
     assert reason.startswith("cell 1: OSError: xxx")
-    assert reason[:300].endswith("x… (Blocked by Regent's egress setting: db.test is not listed)")
+    assert reason[:300].endswith("x (Blocked by Regent's egress setting: db.test is not listed)")
+
+
+def test_an_error_in_a_script_fails_the_run_unless_its_cell_expects_it(run, root):
+    (root / "a/load.py").write_text("raise ValueError('no data')")
+    outcome = run("%run load.py", "%run load.py", "print('never')", tags={0: "raises-exception"}, failsOnErrorOutput=True)
+    assert (outcome["status"], outcome["reason"], outputs(root)[2]) == ("failed", "cell 2: ValueError: no data", [])
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    "source",
+    [
+        "import ipywidgets; ipywidgets.interact(lambda x: 1 / 0, x=1)",
+        "class A:\n    def _repr_html_(self): 1 / 0\ndisplay(A())",
+        "get_ipython().run_cell('1 / 0'); exit()",
+    ],
+)
+def test_any_error_that_stays_visible_fails_the_run(run, source):
+    cleared = "import IPython.display as d; get_ipython().run_cell('[][0]'); d.clear_output()"
+    assert run(cleared, source, failsOnErrorOutput=True)["reason"] == "cell 2: ZeroDivisionError: division by zero"
+
+
+@pytest.mark.slow
+def test_a_job_of_0_6_0_only_warns_of_an_error_output(run, root):
+    (settings.FOLDER / "secrets").write_bytes(b"PASSWORD=correct-horse\0")
+    (root / "a/load.py").write_text("raise ValueError('correct-horse')")
+    outcome = run("%run load.py", "print('next')")
+    assert (outcome["status"], text_of(outputs(root)[1])) == ("succeeded", "next\n")
+    assert outcome["warnings"] == ["cell 1 shows an error, which will fail the run once the job is edited: ValueError: ***"]
+    (files.FOLDER / "runs/k.outcome").unlink()
+    assert files.settle("k")["warnings"] == outcome["warnings"]
+
+
+# A kernel that is told to shut down has 2.5 s.
+EXPORT = """import concurrent.futures as f, multiprocessing.pool, pathlib, sys, threading, time
+def export():
+    time.sleep(3); pathlib.Path("out.csv").write_text("all"); print("exported")"""
+
+
+@pytest.mark.parametrize(
+    "source",
+    [
+        "pool = f.ThreadPoolExecutor(); pool.submit(export)",
+        *(
+            pytest.param(source, marks=pytest.mark.slow)
+            for source in (
+                "pool = f.ProcessPoolExecutor(2); pool.submit(export)",
+                "pool = multiprocessing.pool.ThreadPool(); pool.apply_async(export)",
+                "manager = multiprocessing.Manager(); multiprocessing.Process(target=export).start()",
+                "threading.Timer(1, lambda: f.ThreadPoolExecutor().submit(export)).start(); sys.exit()",
+                "threading.Thread(target=export).start(); exit()",
+            )
+        ),
+    ],
+)
+def test_background_work_finishes(run, root, source):
+    outcome = run(EXPORT, source, failsOnErrorOutput=True)
+    assert (outcome["status"], outcome.get("warnings"), (root / "a/out.csv").read_text()) == ("succeeded", None, "all")
+    assert "exported" in text_of(outputs(root)[1])
+
+
+@pytest.fixture
+def short_wait(run, monkeypatch):
+    shorten = "from regent_jupyter.jobs import runner; runner.THREAD_WAIT_S = 2;"
+    monkeypatch.setattr(job_runs, "RUNNER", [*job_runs.RUNNER[:2], shorten + job_runs.RUNNER[2]])
+
+
+@pytest.mark.slow
+def test_background_work_that_fails_or_never_ends_gives_warnings(run, short_wait):
+    source = """threading.Thread(target=time.sleep, args=[999], name="poller").start()
+threading.Thread(target=time.sleep, args=[999], daemon=True).start()
+f.ThreadPoolExecutor().submit(lambda: export() or 1 / 0)
+threading.Thread(target=lambda: {}["a"]).start()"""
+    outcome = run(EXPORT, source, failsOnErrorOutput=True)
+    assert outcome["status"] == "succeeded"
+    assert outcome["warnings"] == [
+        "background work was killed, because it had not ended 2 s after the last cell: poller",
+        "a task of a pool failed after the last cell: ZeroDivisionError: division by zero",
+        "a thread failed in cell 2: KeyError: 'a'",
+    ]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("order", "status"), [({"failsOnErrorOutput": True}, "failed"), ({}, "succeeded")])
+def test_a_pool_has_until_the_timeout_which_does_not_fail_a_job_of_0_6_0(run, order, status):
+    outcome = run(EXPORT, "f.ThreadPoolExecutor().submit(time.sleep, 999)", timeout_ms=25_000, **order)
+    assert outcome["status"] == status
+    assert "timeout" in outcome["reason"] if order else "was killed" in outcome["warnings"][0]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    "source",
+    [
+        "import pandas; pandas.read_sql(query, db)",
+        "try: db.execute(query)\nexcept Exception as error: raise OSError(f'{query}: {error} {query}') from error",
+        "raise OSError(f'{query}: no such column: prise')",
+    ],
+)
+def test_the_reason_names_the_error_of_a_long_query(run, source):
+    reason = run("import sqlite3; db = sqlite3.connect(''); query = 'select ' + '1,\\n' * 900 + 'prise'", source)["reason"]
+    assert "no such column: prise" in reason
+
+
+@pytest.mark.slow
+def test_the_reason_names_egress_for_a_wrapped_error_in_a_script(run, root):
+    (root / "a/load.py").write_text("raise ValueError('no data') from OSError('x' * 9000 + 'Connection refused')")
+    load = "from regent_jupyter.container import refusals as r; r.load_ipython_extension(get_ipython())"
+    reason = run(f"{load}; r.explain = lambda _: [r.BLOCKED + ' db']", "%run load.py", failsOnErrorOutput=True)["reason"]
+    assert reason == "cell 2: ValueError: no data (Blocked by Regent's egress setting: db)"
+
+
+@pytest.mark.slow
+def test_a_kernel_knows_its_notebook_and_may_display_json_under_any_type(run, root):
+    show = "display({'application/vnd.vegalite.v6.json': {'mark': 'bar'}, 'text/x-count': 1}, raw=True)"
+    assert run(show, "import os; print(__session__, os.environ['PWD'])")["status"] == "succeeded"
+    nbformat.validate(nbformat.read(root / ORDER["result"], 4))
+    assert 'regentReport.vega({"mark": "bar"}' in (root / "results/r.html").read_text()
+    assert text_of(outputs(root)[1]) == f"{root}/a/n.ipynb {root}/a\n"
+
+
+@pytest.mark.slow
+def test_late_output_reaches_the_cell_that_started_its_task(run, root):
+    start = "import asyncio; go = asyncio.Event()\nasync def late(): await go.wait(); print('late')\ntask = asyncio.create_task(late())"
+    run(f"{start}; print('early')", "import IPython.display as d; d.clear_output(wait=True); go.set(); await task")
+    assert [text_of(each) for each in outputs(root)] == ["early\nlate\n", ""]

@@ -9,7 +9,7 @@ import pytest
 from regent_jupyter.jobs import files
 from regent_jupyter.logins import identity
 from regent_jupyter.logins.guard import Guard
-from regent_jupyter.reports import handlers
+from regent_jupyter.reports import handlers, links
 
 CLAIM = "ann viewer token"
 JOB = {"id": "a", "name": "销售", "notebook": "a/n.ipynb", "timezone": "Europe/Berlin", "isPaused": False, "nextMs": None}
@@ -37,7 +37,8 @@ def commit(jp_root_dir, tmp_path, monkeypatch):
         runs = []
         for number, status in enumerate(statuses, 1):
             times = dict.fromkeys(("startedMs", "endedMs", "lastDueMs"), number * 60_000)
-            runs.append({"number": number, "status": status, "reason": "<i>why</i>", "result": f"results/{number}.ipynb", **times})
+            names = {"key": f"k{number}", "result": f"results/{number}.ipynb"}
+            runs.append({"number": number, "status": status, "reason": "<i>why</i>", **names, **times})
             files.publish(jp_root_dir / f"results/{number}.html", f"{files.REPORT_START.decode()}body {number}")
         content = {"format": 1, "isFull": True, "jobs": [JOB | {"runs": runs} | fields], "removed": [], "renames": []}
         files.append_commit(files.read_ledger()["head"] + 1, content, False)
@@ -96,3 +97,24 @@ async def test_the_reports_of_a_0_6_0_cluster_are_served_whole(get, jp_root_dir,
         content = stored.read_bytes().partition(b"\n")[2]
         assert text in content
         assert (await get(url)).body.endswith(content)
+
+
+async def test_a_run_keeps_the_linked_files_that_viewers_may_read_until_it_expires(get, commit, jp_root_dir, tmp_path, monkeypatch):
+    commit("succeeded", "failed")
+    monkeypatch.setattr(links, "notebook_root", lambda: jp_root_dir)
+    monkeypatch.setattr(links, "MAX_KEPT_BYTES", 12)
+    folder = jp_root_dir / "a"
+    folder.mkdir()
+    (folder / "link").symlink_to(tmp_path / "home/key")
+    for name in (".env", "link", "销 &.csv", "../up.html", "excess.csv"):
+        (folder / name).write_text("whole")
+    hrefs = (".env", "link", "missing", "..", "销%20&amp;.csv?download=1", "../up.html#top", "excess.csv")
+    problems = links.keep_files("".join(f'<a href="{href}">' for href in hrefs), folder, "k1")
+    (folder / "销 &.csv").write_text("ha")
+    for name in ("销 &.csv", "../up.html"):
+        response = await get("reports/销售", file=name)
+        assert (response.body, response.headers["Content-Security-Policy"]) == (b"whole", handlers.SANDBOX)
+    assert list(problems) == [".env", "link", "missing", "..", "excess.csv"]
+    assert {(await get("reports/销售/1", file=name)).code for name in problems} == {404}
+    files.clean_up(2, {"renames": [], "isFull": False}, [{"key": "k1", "result": None}])
+    assert list((files.FOLDER / "runs").iterdir()) == []

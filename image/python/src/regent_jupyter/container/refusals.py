@@ -14,6 +14,7 @@ SETTING_FILE = "/etc/regent/egress.json"
 PROXY_REFUSAL_FILE = "/run/regent/egress/refusal"
 RESOLVER = ("169.254.1.1", 53)
 RECENT_S = 600
+MAX_CAUSES = 10
 BLOCKED = "regent: Blocked by Regent's egress setting:"
 PACKAGE_INDEX = ["pypi.org", "files.pythonhosted.org"]
 HOST_ADVICE = "regent: For a server on the cluster's host, list host.regent.internal:PORT in egress, and connect to that name."
@@ -105,18 +106,31 @@ def report(since: float) -> None:
         print(line, file=sys.stderr, flush=True)
 
 
+def _messages_of(error: BaseException | None) -> str:
+    """Returns both ends of the messages of an error and its causes. A message may quote a long query."""
+    messages: list[str] = []
+    while error is not None and len(messages) < MAX_CAUSES:
+        text = str(error)
+        messages.append(f"{text[:4096]}\n{text[-4096:]}")
+        error = error.__cause__ or error.__context__
+    return "\n".join(messages)
+
+
 def load_ipython_extension(shell: Any) -> None:
     """Adds the explanation to a cell that fails with a network error."""
     started = 0.0
+    earlier_error: object = None
 
     def note_start(_info: object) -> None:
-        nonlocal started
-        started = time.time()
+        nonlocal started, earlier_error
+        started, earlier_error = time.time(), getattr(sys, "last_value", None)
 
     def explain_failure(result: Any) -> None:
         # A user's exception may fail to convert to text.
         with contextlib.suppress(Exception):
-            text = "" if result.error_in_exec is None else str(result.error_in_exec)[:4096]
+            # `%run` shows an error without raising it.
+            shown = getattr(sys, "last_value", None)
+            text = _messages_of(result.error_in_exec or (None if shown is earlier_error else shown))
             if NETWORK_ERROR.search(text):
                 for line in explain(started) or general_advice(text):
                     print(line, file=sys.stderr, flush=True)

@@ -1,28 +1,43 @@
-"""Extends nbclient with the kernel's stderr, exit status and module path, and with a log of the text output."""
+"""Extends nbclient with the kernel's stderr, exit status and module path, its background work, and a log of the text output."""
 
 import ast
 import asyncio
 import codecs
+import json
 import os
 import re
 from contextlib import suppress
+from pathlib import Path
 from typing import Any, override
 
 from jupyter_client.client import KernelClient
 from nbclient import NotebookClient
+from nbclient.exceptions import CellExecutionComplete
 from nbformat import NotebookNode, v4
 
-from regent_jupyter.container.secrets import Masker
+from regent_jupyter.container.secrets import COLORS, Masker
+from regent_jupyter.kernels.user_python import user_command
 
-from .ending import raise_on_exit
+from .ending import expects_errors, raise_on_exit
 
 MAX_LOG_CHARACTERS = 1 << 20
 MAX_STDERR_CHARACTERS = 4000
 PIPE_BYTES = 1 << 16
-COLORS = re.compile(r"\x1b\[[0-9;]*[A-Za-z]")
+JSON_TYPE = re.compile(r"application/(.*\+)?json")
 # ipykernel forwards descriptor 2 in a thread, which dies with the kernel and so loses the message of a crash. This points the descriptor
 # back at the runner. It is restored at exit, when ipykernel writes to it to stop that thread.
 BYPASS_FORWARDING = "import atexit, os, sys; atexit.register(os.dup2, os.dup(2), 2); os.dup2(sys.stderr.fileno(), 2)"
+# Otherwise `exit()` would stop the kernel before its background work has ended.
+STAY_AFTER_EXIT = "get_ipython().unobserve_all('exit_now')"
+
+
+def _storable(kind: str, value: object) -> tuple[str, object]:
+    """JupyterLab accepts any value in an output, but nbformat allows JSON only under a type that ends in `+json`."""
+    if isinstance(value, str) or JSON_TYPE.fullmatch(kind):
+        return kind, value
+    if JSON_TYPE.fullmatch(renamed := re.sub(r"\.json$", "+json", kind)):
+        return renamed, value
+    return kind, "".join(value) if isinstance(value, list) and all(isinstance(line, str) for line in value) else json.dumps(value)
 
 
 class LoggingClient(NotebookClient):
@@ -45,6 +60,9 @@ class LoggingClient(NotebookClient):
         self._stderr_masker = self._masker.stream()
         # The end of the kernel's stderr, without what a cell shows.
         self._stderr_tail = ""
+        self._index_by_request: dict[str, int] = {}
+        # The errors that the kernel has sent since the last check, each with its cell's index.
+        self._errors: list[tuple[int, dict[str, Any]]] = []
 
     @override
     async def async_start_new_kernel(self, **kwargs: Any) -> None:
@@ -52,6 +70,8 @@ class LoggingClient(NotebookClient):
         self._stderr, writer = os.pipe()
         os.set_blocking(self._stderr, False)
         asyncio.get_running_loop().add_reader(self._stderr, self._read_stderr)
+        if spec := self.km and self.km.kernel_spec:
+            spec.set_trait("argv", user_command(spec.argv))
         await super().async_start_new_kernel(**kwargs, stderr=writer)
         self._process = getattr(self.km and self.km.provisioner, "process", None)
 
@@ -59,7 +79,7 @@ class LoggingClient(NotebookClient):
     async def async_start_new_kernel_client(self) -> KernelClient:
         client = await super().async_start_new_kernel_client()
         if self.km and self.km.kernel_spec and self.km.kernel_spec.language.lower() == "python":
-            expressions = {"stderr": f"exec({BYPASS_FORWARDING!r}, {{}})", "path": "__import__('sys').path"}
+            expressions = {"stderr": f"exec({BYPASS_FORWARDING!r}, {{}})", "path": "__import__('sys').path", "exit": STAY_AFTER_EXIT}
             reply: Any = await self.async_wait_for_reply(client.execute("", silent=True, user_expressions=expressions))
             with suppress(LookupError, TypeError, ValueError, SyntaxError):
                 self._module_path = ast.literal_eval(reply["content"]["user_expressions"]["path"]["data"]["text/plain"])
@@ -77,6 +97,53 @@ class LoggingClient(NotebookClient):
         self._stderr_cell = None
         raise_on_exit(**event)
 
+    def _take_shown_errors(self) -> list[tuple[int, dict[str, Any]]]:
+        """Returns the new, unexpected errors that a cell or an output widget still shows."""
+        errors, self._errors = self._errors, []
+        if not errors:
+            return []
+        areas = [*self.nb.cells, *(each for each in self.widget_state.values() if each.get("_model_name") == "OutputModel")]
+        shown = [output.get("traceback") for area in areas for output in area.get("outputs", [])]
+        return [(index, error) for index, error in errors if error["traceback"] in shown and not expects_errors(self.nb.cells[index])]
+
+    async def _await_background(self, limit_s: float, limits_pools: bool) -> list[str]:
+        """Runs background.py in a Python kernel, and returns its warnings. Output goes to the last cell meanwhile."""
+        if not self._module_path or self._index is None or self.kc is None:
+            return []
+        source = Path(__file__).with_name("background.py").read_text()
+        call = f"(lambda scope: __import__('builtins').exec({source!r}, scope) or scope['wait']({limit_s}, {limits_pools}))({{}})"
+        cell = self._stderr_cell = self.nb.cells[self._index]
+        self.set_trait("record_timing", False)
+        reply: Any = None
+        # The kernel aborts the requests that closely follow `sys.exit()`.
+        while reply is None or reply["content"]["status"] == "aborted":
+            request = self.kc.execute("", silent=True, user_expressions={"wait": call})
+            reply, _ = await asyncio.gather(self.async_wait_for_reply(request), self._async_poll_output_msg(request, cell, self._index))
+        self._read_stderr()
+        self._stderr_cell = None
+        with suppress(LookupError, ValueError):
+            text = reply["content"]["user_expressions"]["wait"]["data"]["text/plain"]
+            return json.loads(bytes.fromhex(re.findall("5b[0-9a-f]*5d", text)[0]))
+        return ["the kernel did not report whether its background work had ended"]
+
+    @override
+    async def _async_poll_output_msg(self, parent_msg_id: str, cell: NotebookNode, cell_index: int) -> None:
+        """As in JupyterLab, a cell also gets the output that arrives after it has ended. nbclient drops that."""
+        self._index_by_request[parent_msg_id] = cell_index
+        client: Any = self.kc
+        with suppress(CellExecutionComplete):
+            while True:
+                message = await client.iopub_channel.get_msg(timeout=None)
+                request = message["parent_header"].get("msg_id")
+                index = self._index_by_request.get(request)
+                if request == parent_msg_id:
+                    self.process_message(message, cell, cell_index)
+                elif index is not None and message["msg_type"] not in ("status", "clear_output"):
+                    # A pending `clear_output` belongs to the running cell.
+                    is_pending, self.clear_before_next_output = self.clear_before_next_output, False
+                    self.process_message(message, self.nb.cells[index], index)
+                    self.clear_before_next_output = is_pending
+
     def _read_stderr(self) -> None:
         with suppress(BlockingIOError):
             text = self._stderr_decoder.decode(os.read(self._stderr, PIPE_BYTES))
@@ -89,6 +156,11 @@ class LoggingClient(NotebookClient):
     @override
     def process_message(self, msg: dict[str, Any], cell: NotebookNode, cell_index: int) -> NotebookNode | None:
         self._is_changed = True
+        content = msg["content"]
+        if msg["msg_type"] == "error":
+            self._errors.append((cell_index, content))
+        elif msg["msg_type"] in ("display_data", "update_display_data", "execute_result"):
+            content["data"] = dict(_storable(*each) for each in content["data"].items())
         output = super().process_message(msg, cell, cell_index)
         if output is not None:
             lines = output.get("traceback") or [output.get("data", {}).get("text/plain", "")]

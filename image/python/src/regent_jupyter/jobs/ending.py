@@ -3,9 +3,12 @@
 import re
 import signal
 from copy import copy
+from itertools import pairwise
 from typing import Any
 
 from nbformat import NotebookNode, v4
+
+from regent_jupyter.container.secrets import COLORS
 
 from .parameters import INJECTED, JobError
 
@@ -14,17 +17,24 @@ CLEAN_STATUSES = ("", "0", "None", "False")
 EXIT_ADVICE = re.compile(r".*UserWarning: To exit: use 'exit'.*\n.*\n")
 # What container/refusals.py adds to a cell that fails with a network error.
 EGRESS_HINT = re.compile(r"^regent: (Blocked by Regent's egress setting: .*|egress is none|Only clients that use http_proxy[^.]*)", re.M)
-# A run's reason has 300 characters.
-MAX_ERROR_BEFORE_HINT = 150
+THREAD_ERROR = re.compile(r"^(?:Exception in thread|Process) .*:\nTraceback .*\n(?:(?: .*)?\n)+(.+)", re.M)
+CHAINED = re.compile(r"\s*(The above exception was|During handling of the above)")
+# A run's reason has 300 characters, and starts with the cell's number.
+MAX_REASON = 285
+MAX_HINT = 140
 
 
 class CleanExit(Exception):
     """The notebook has ended itself with status 0."""
 
 
+def expects_errors(cell: NotebookNode) -> bool:
+    return "raises-exception" in cell.metadata.get("tags", [])
+
+
 def raise_on_exit(cell: NotebookNode, execute_reply: dict[str, Any], **_: Any) -> None:
     """Raises CleanExit or JobError if the cell has exited. A clean exit is no error, so its traceback is removed."""
-    if "raises-exception" in cell.metadata.get("tags", []):
+    if expects_errors(cell):
         return
     reply = execute_reply["content"]
     if reply.get("ename") == "SystemExit" and reply.get("evalue") in CLEAN_STATUSES:
@@ -47,12 +57,41 @@ def describe_death(code: int | None) -> str:
     return f"the kernel died with {cause}{', perhaps for lack of memory' if code == -signal.SIGKILL else ''}"
 
 
-def with_egress_hint(error: str, cell: NotebookNode) -> str:
-    """Appends what egress has blocked in this cell. Mask both arguments first, because a truncated secret is not recognized."""
-    hint = EGRESS_HINT.search("".join(output.text for output in cell.get("outputs", []) if output.get("name") == "stderr"))
-    if hint is None:
-        return error
-    return f"{error[:MAX_ERROR_BEFORE_HINT]}{'…' if len(error) > MAX_ERROR_BEFORE_HINT else ''} ({hint[1]})"
+def shorten(text: str, length: int = MAX_REASON) -> str:
+    """Returns one line with the start and the end of the text. Mask it first, because a truncated secret may not be recognized."""
+    line = " ".join(COLORS.sub("", text).split())
+    return line if len(line) <= length else f"{line[: length // 2]}…{line[1 - length // 2 :]}"
+
+
+def _stderr_of(cell: NotebookNode) -> str:
+    return COLORS.sub("", "".join(output.text for output in cell.get("outputs", []) if output.get("name") == "stderr"))
+
+
+def _quoted_cause(error: str, cell: NotebookNode) -> str | None:
+    """Returns the innermost exception whose message the error repeats. Database libraries put the whole query on both sides of it."""
+    entries = [COLORS.sub("", entry) for output in cell.get("outputs", []) for entry in output.get("traceback", [])]
+    causes = [entry.strip() for entry, following in pairwise(entries) if CHAINED.match(following)]
+    return next((cause for cause in causes if (message := cause.partition(": ")[2]) and message in error), None)
+
+
+def reason_for(error: str, cell: NotebookNode) -> str:
+    """Fits a masked error into a run's reason, with its cause and with what egress has blocked in this masked cell."""
+    hint = EGRESS_HINT.search(_stderr_of(cell))
+    suffix = f" ({shorten(hint[1], MAX_HINT)})" if hint else ""
+    room = MAX_REASON - len(suffix)
+    if len(error) > room and (cause := _quoted_cause(error, cell)):
+        cause = shorten(cause, room * 2 // 3)
+        return f"{' '.join(error.split())[: room - len(cause) - 2]}… {cause}{suffix}"
+    return shorten(error, room) + suffix
+
+
+def thread_failures(notebook: NotebookNode) -> list[str]:
+    """Describes the uncaught exceptions of threads and child processes, which Python only prints."""
+    return [
+        f"a thread failed in cell {cell_number(notebook, index)}: {found[1]}"
+        for index, cell in enumerate(notebook.cells)
+        if not expects_errors(cell) and (found := THREAD_ERROR.search(_stderr_of(cell)))
+    ]
 
 
 def cell_number(notebook: NotebookNode, index: int) -> int:

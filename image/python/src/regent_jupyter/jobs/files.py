@@ -6,12 +6,14 @@ The jobs' files on the share. All functions block. Safety rests on exclusive cre
     runs/KEY.outcome  how it ended
     runs/KEY.success  the outcome of a run that has succeeded, in case its container dies while it writes its report
     runs/KEY.log      its text output
+    runs/KEY.files/   copies of the files that its report links to
     renames/ID        a rename in Jupyter that the ledger may lack
 """
 
 import errno
 import json
 import os
+import shutil
 import stat
 import time
 import uuid
@@ -141,6 +143,7 @@ def clean_up(number: int, commit: Json, expired: list[Json]) -> None:
     paths = [FOLDER / "renames" / name for name in commit["renames"]]
     for run in expired:
         paths += [FOLDER / f"runs/{run['key']}.{kind}" for kind in ("claim", "outcome", "success", "log")]
+        shutil.rmtree(kept_folder(run["key"]), ignore_errors=True)
         if run["result"] is not None:
             result = notebook_root() / run["result"]
             report = report_of(result)
@@ -226,6 +229,10 @@ def settle(key: str) -> Json:
         if _read(f"runs/{key}.claim")["isStarted"] is False:
             return {"status": "void"}
     return {"status": "lost"}
+
+
+def kept_folder(key: str) -> Path:
+    return FOLDER / f"runs/{key}.files"
 
 
 def log_path(key: str) -> Path:

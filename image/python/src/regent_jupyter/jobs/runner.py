@@ -6,13 +6,15 @@ The signals in STOP_REASONS stop it early. With the argument `check`, it only va
 import asyncio
 import ctypes
 import json
+import math
 import os
 import signal
 import subprocess
 import sys
 import threading
 import time
-from contextlib import suppress
+from collections.abc import AsyncGenerator
+from contextlib import asynccontextmanager, suppress
 from typing import Any, override
 
 import nbformat
@@ -28,7 +30,7 @@ from regent_jupyter.packages.jupyter import find_data
 
 from . import files
 from .client import LoggingClient
-from .ending import CleanExit, cell_number, describe_death, describe_place, with_egress_hint, with_note
+from .ending import CleanExit, cell_number, describe_death, describe_place, reason_for, shorten, thread_failures, with_note
 from .files import Json
 from .parameters import JobError, describe, inject, is_legacy_order, resolve
 
@@ -38,6 +40,11 @@ SAVE_EVERY_S = 2
 SAVE_SHARE = 0.1
 MOUNT_TIMEOUT_S = 30
 CONVERSION_TIMEOUT_S = 300
+# How long threads may outlast the last cell. Some never end, such as those of a server.
+THREAD_WAIT_S = 60
+# Time for a kernel with such a thread to be killed.
+SHUTDOWN_S = 10
+MAX_WARNINGS = 3
 STOP_REASONS = {signal.SIGUSR1: "it was cancelled", signal.SIGUSR2: "it exceeded its timeout"}
 
 prctl = ctypes.CDLL(None).prctl
@@ -79,6 +86,10 @@ class Execution(LoggingClient):
         super().__init__(notebook, kernel)
         self.on_cell_start = self._resolve_parameters
         self._order = order
+        # What succeeded in 0.6.0 only gives a warning until the job is edited.
+        self._is_strict = order.get("failsOnErrorOutput", False)
+        self._deadline = time.monotonic() + order.get("timeoutMs", math.inf) / 1000
+        self._warnings: list[str] = []
         self._result = notebook_root() / order["result"]
         self._folder = (notebook_root() / order["notebook"]).parent
         self._has_result = threading.Event()
@@ -95,6 +106,37 @@ class Execution(LoggingClient):
         await super().async_start_new_kernel(**kwargs)
         # This process would be idle while the kernel starts.
         self._converter.start()
+
+    @override
+    def _end_cell(self, **event: Any) -> None:
+        super()._end_cell(**event)
+        if event["execute_reply"]["content"]["status"] == "ok":
+            self._check_shown_errors()
+
+    def _check_shown_errors(self) -> None:
+        """`%run`, widgets and formatters show an exception, but let their cell succeed."""
+        for index, error in self._take_shown_errors()[:1]:
+            if self._is_strict:
+                self._index = index
+                raise CellExecutionError("", error["ename"], error["evalue"])
+            notice = f"cell {cell_number(self.nb, index)} shows an error, which will fail the run once the job is edited"
+            self._warnings.append(f"{notice}: {error['ename']}: {error['evalue']}")
+
+    @override
+    @asynccontextmanager
+    async def async_setup_kernel(self, **kwargs: Any) -> AsyncGenerator[None]:
+        async with super().async_setup_kernel(**kwargs):
+            try:
+                yield
+            except CleanExit:
+                await self._finish()
+                raise
+            await self._finish()
+
+    async def _finish(self) -> None:
+        left_s = math.inf if self._is_strict else max(0, self._deadline - time.monotonic() - SHUTDOWN_S) / 2
+        self._warnings[:0] = await self._await_background(min(THREAD_WAIT_S, left_s), limits_pools=not self._is_strict)
+        self._check_shown_errors()
 
     def _write(self, notebook: str, log: list[str]) -> None:
         if log:
@@ -135,6 +177,7 @@ class Execution(LoggingClient):
         try:
             await self.async_execute(
                 cwd=str(self._folder),
+                env=os.environ | {"JPY_SESSION_NAME": str(notebook_root() / self._order["notebook"]), "PWD": str(self._folder)},
                 stdout=subprocess.DEVNULL,
                 # The kernel leads a session of its own, so it would outlive a killed runner.
                 preexec_fn=lambda: prctl(PR_SET_PDEATHSIG, signal.SIGKILL, 0, 0, 0),
@@ -174,7 +217,9 @@ class Execution(LoggingClient):
         error, note = execution.result() if execution.done() else self._ended_by(stopped.result())
         error = error and self._masker.text(error)
         cell = cell_number(self.nb, self._index) if error and self._index is not None else None
-        outcome = {"error": error, "cell": cell, "hasEndedItself": execution.done()}
+        warnings = [shorten(self._masker.text(text)) for text in self._warnings + thread_failures(self.nb)]
+        remarks = {"warnings": warnings[:MAX_WARNINGS]} if warnings else {}
+        outcome = {"error": error, "cell": cell, "hasEndedItself": execution.done(), **remarks}
         for process in psutil.Process().children(recursive=True):
             with suppress(psutil.Error):
                 process.kill()
@@ -182,8 +227,9 @@ class Execution(LoggingClient):
         self.set_widgets_metadata()
         result = self._masker.notebook(with_note(self.nb, self._index, note, error is not None) if note else self.nb)
         if error and self._index is not None:
-            outcome["error"] = with_egress_hint(error, result.cells[self._index])
+            outcome["error"] = reason_for(error, result.cells[self._index])
         self._unlogged += filter(None, [self._log_masker.flush(), note and f"\n{self._masker.text(note)}\n"])
+        self._unlogged += [f"Warning: {text}\n" for text in warnings]
         try:
             await self._save_through_remount(result)
             self._saved = result
@@ -192,7 +238,7 @@ class Execution(LoggingClient):
         if outcome["error"] is None:
             success = {"status": "succeeded", "reason": "", "hasResult": True, "startedMs": started_ms, "endedMs": time.time_ns() // 10**6}
             with suppress(OSError):
-                files.create(f"runs/{self._order['key']}.success", success)
+                files.create(f"runs/{self._order['key']}.success", success | remarks)
         return outcome
 
     def write_report(self) -> None:
@@ -204,11 +250,15 @@ class Execution(LoggingClient):
         try:
             if self._converter.is_alive():
                 self._converter.join()
-            from regent_jupyter.reports import convert
+            from regent_jupyter.reports import convert, links
 
             html = convert.to_html(self._saved, self._order["job"], self._folder, self._module_path)
             files.require_free(files.report_of(self._result))
+            problems = links.keep_files(html, self._folder, self._order["key"])
             files.publish(files.report_of(self._result), html)
+            if problems:
+                lines = (f'Warning: the linked file "{link}" was not kept: {why}\n' for link, why in problems.items())
+                files.append_log(self._order["key"], "".join(lines))
         except Exception as error:
             with suppress(OSError):
                 files.append_log(self._order["key"], f"\nThe report could not be created: {type(error).__name__}: {error}\n")

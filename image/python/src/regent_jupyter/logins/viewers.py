@@ -24,6 +24,7 @@ from tornado.httputil import HTTPServerRequest
 from tornado.web import Finish, RequestHandler, authenticated
 
 from regent_jupyter.container import data
+from regent_jupyter.container.visibility import is_visible
 from regent_jupyter.outputs.handlers import OutputsHandler
 from regent_jupyter.reports.handlers import ReportsHandler
 from regent_jupyter.server.status import StatusHandler
@@ -45,18 +46,6 @@ REFUSAL = "A viewer may not do this."
 
 # While the share hangs, viewers must not use up the threads that the rest of Jupyter needs.
 _threads = ThreadPoolExecutor(4)
-
-
-def is_visible(root: str, path: str) -> bool:
-    """Returns False if the path leads to a hidden file, or out of the root, as a link to /shared/home does. Blocks on the share."""
-    try:
-        if data.locate(root, path):
-            return False
-        relative = os.path.relpath(os.path.realpath(os.path.join(root, path.strip("/"))), os.path.realpath(root))
-    except (OSError, ValueError):
-        return False
-    # Jupyter resolves ".." before it follows links, so the path itself must have none.
-    return "/." not in f"/{path}" and (relative == "." or "/." not in f"/{relative}")
 
 
 class FixedHandler(base.APIHandler):

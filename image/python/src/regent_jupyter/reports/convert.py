@@ -6,25 +6,29 @@ import re
 from contextlib import suppress
 from copy import deepcopy
 from functools import cache
-from html import escape, unescape
+from html import escape
 from pathlib import Path
 from typing import override
 from urllib.parse import unquote
 
+from bs4 import BeautifulSoup
 from mistune.util import escape_url
 from nbconvert.exporters.html import HTMLExporter
 from nbformat import NotebookNode, v4
 from traitlets.config import Config
 
-from regent_jupyter.container.settings import notebook_root
 from regent_jupyter.jobs.files import REPORT_START
 
 from . import TEMPLATES
-from .outputs import Scripts, data_url
+from .links import local_link, visible_file
+from .outputs import BOKEH_LOADER, WIDGET_VIEW, Scripts, data_url
 
 MAX_EMBEDDED_BYTES = 32 << 20
 # nbconvert normalizes the quotes of attributes.
-RELATIVE_SOURCE = re.compile(r'(<(?:img|iframe|audio|video|source)\b[^<>]*? src)="([^":?#]+)(?:\?[^"]*)?(?=")')
+MEDIA_TAG = re.compile(r"<(?:img|iframe|audio|video|source|embed)\b[^<>]*>")
+SOURCE = re.compile(r'( src| poster)="(?!data:)([^"#]+)')
+ATTACHMENT = re.compile(r"(?<=<)attachment:([^>\n]+)|attachment:((?:[^\s()>]|\([^\s()]*\))+)")
+ATTACHMENT_IN_HTML = re.compile(r"""(?<=\ssrc=)(?:"attachment:([^"]+)"|'attachment:([^']+)'|attachment:([^\s>]+))""")
 
 
 class TolerantExporter(HTMLExporter):
@@ -40,8 +44,8 @@ def _exporter() -> HTMLExporter:
         template_file=str(TEMPLATES / "notebook.html.j2"),
         exclude_input_prompt=True,
         exclude_output_prompt=True,
-        # The original breaks the paths in a folder that is named `files`.
-        filters={"strip_files_prefix": lambda html: html},
+        # The original breaks the paths in a folder that is named `files`. This one keeps unbalanced tags within their Markdown cell.
+        filters={"strip_files_prefix": lambda html: str(BeautifulSoup(html, "html.parser"))},
     )
     exporter.log.setLevel(logging.ERROR)
     return exporter
@@ -57,9 +61,7 @@ def _embed_files(html: str, folder: Path) -> str:
 
     def embed(match: re.Match[str]) -> str:
         with suppress(OSError, ValueError):
-            path = (folder / unquote(unescape(match[2]))).resolve()
-            is_hidden = any(part.startswith(".") for part in path.relative_to(notebook_root().resolve()).parts)
-            if not is_hidden and path.is_file() and path.stat().st_size <= MAX_EMBEDDED_BYTES:
+            if (link := local_link(match[2])) and (path := visible_file(link, folder)).stat().st_size <= MAX_EMBEDDED_BYTES:
                 kind = mimetypes.guess_file_type(path)[0] or "text/plain"
                 # Browsers limit the length of a frame's URL.
                 if kind == "text/html":
@@ -67,17 +69,45 @@ def _embed_files(html: str, folder: Path) -> str:
                 return f'{match[1]}="{data_url(kind, path.read_bytes())}'
         return match[0]
 
-    return RELATIVE_SOURCE.sub(embed, html)
+    return MEDIA_TAG.sub(lambda tag: SOURCE.sub(embed, tag[0]), html)
+
+
+def _resolve_attachments(cell: NotebookNode) -> None:
+    """nbconvert ignores attachments in HTML, does not decode their names, and fails where JupyterLab shows a broken image."""
+    attachments = cell.setdefault("attachments", NotebookNode())
+
+    def find(name: str) -> dict[str, str]:
+        return attachments.get(name) or attachments.get(unquote(name)) or {"image/png": ""}
+
+    def embed(match: re.Match[str]) -> str:
+        kind, content = next(iter(find("".join(match.groups(""))).items()))
+        return f'"data:{kind};base64,{"".join(content.split())}"'
+
+    cell.source = ATTACHMENT_IN_HTML.sub(embed, cell.source)
+    for name in map("".join, ATTACHMENT.findall(cell.source)):
+        attachments[escape_url(name)] = find(name)
+
+
+def _remove_tagged(notebook: NotebookNode) -> None:
+    """Applies the tags of Jupyter Book. Bokeh's loader stays, because it shows nothing and the plots of other cells need it."""
+    for cell in notebook.cells:
+        tags = {str(tag).replace("_", "-") for tag in cell.metadata.get("tags", [])}
+        if tags & {"remove-cell", "remove-input"}:
+            cell.source = ""
+            cell.metadata["transient"] = {"remove_source": True}
+        if tags & {"remove-cell", "remove-output"} and "outputs" in cell:
+            cell.outputs = [output for output in cell.outputs if BOKEH_LOADER in output.get("data", {})]
+    if not any(WIDGET_VIEW in output.get("data", {}) for cell in notebook.cells for output in cell.get("outputs", [])):
+        notebook.metadata.pop("widgets", None)
 
 
 def to_html(result: NotebookNode, title: str, folder: Path, module_path: list[str]) -> str:
     """Returns the report. `folder` is that of the source notebook, and `module_path` is the kernel's `sys.path`."""
     notebook = deepcopy(result)
+    _remove_tagged(notebook)
     for cell in notebook.cells:
-        # nbconvert fails on a missing attachment, where JupyterLab shows a broken image. It also looks names up without decoding them.
-        for name in re.findall(r"attachment:([^\s)>]+)", cell.source):
-            attachments = cell.setdefault("attachments", NotebookNode())
-            attachments[escape_url(name)] = attachments.get(name) or attachments.get(unquote(name)) or {"image/png": ""}
+        if cell.cell_type == "markdown":
+            _resolve_attachments(cell)
     scripts = Scripts(module_path)
     scripts.adapt(notebook)
     body, _ = _exporter().from_notebook_node(notebook, {"metadata": {"name": title}})

@@ -2,11 +2,12 @@
 GET reports, reports/JOB and reports/JOB/RUN. They read the ledger on the share, so they need neither the daemon nor a kernel.
 
 A report is a top-level page, because a frame prints and scrolls badly. Its sandbox gives it an origin of its own, so its links reach
-Jupyter without the login cookie, as links from other sites do. They therefore all lead here, and `?open` and `?file=` redirect them.
+Jupyter without the login cookie, as links from other sites do. They therefore all lead here, with `?open` or `?file=`.
 """
 
 import asyncio
 import hashlib
+import mimetypes
 import os
 import posixpath
 from collections.abc import Awaitable, Callable
@@ -28,7 +29,7 @@ from tornado.web import Finish, authenticated
 from regent_jupyter.jobs import files
 from regent_jupyter.jobs.files import Json
 
-from . import TEMPLATES, history
+from . import TEMPLATES, history, links
 
 SANDBOX = "sandbox allow-scripts allow-modals allow-downloads allow-popups allow-popups-to-escape-sandbox; frame-ancestors 'self'"
 NO_SCRIPTS = "default-src 'none'; style-src 'unsafe-inline'; img-src data:; frame-ancestors 'self'"
@@ -66,6 +67,9 @@ class ReportsHandler(JupyterHandler):
         if self.current_user is None and REPEATED not in query:
             # A SameSite=Strict cookie is withheld from a link of another site, and from its redirects, but not from a refresh.
             self.set_header("Refresh", f"0;url=?{urlencode(kept | {REPEATED: ''}, doseq=True)}")
+            # This page stays in its tab if the browser downloads the file.
+            if "file" in query:
+                self.write(self._render_page("page.html.j2", heading="Download", message="You can close this tab once you have the file."))
             raise Finish
         if self.current_user is not None and kept != query:
             # A report's scripts can read its address.
@@ -79,9 +83,9 @@ class ReportsHandler(JupyterHandler):
     def _render_page(self, template: str, **values: Any) -> bytes:
         return _pages.get_template(template).render(base=self.base_url, history=history, **values).encode(errors="replace")
 
-    def _refusal(self, status: int, message: str) -> Finish:
+    def _refusal(self, status: int, message: str, **values: str) -> Finish:
         self.set_status(status)
-        return Finish(self._render_page("page.html.j2", message=message))
+        return Finish(self._render_page("page.html.j2", message=message, **values))
 
     def _find_report(self, runs: list[Json]) -> tuple[Json | None, Path | None]:
         """Returns the first of these runs that has a report, with its file. Without one, it returns the first run."""
@@ -113,18 +117,34 @@ class ReportsHandler(JupyterHandler):
         runs = history.successes(job) if number is None else [run for run in job["runs"] if str(run["number"]) == number]
         if number is not None and not runs:
             raise self._refusal(404, f'The job "{job["name"]}" has no run {number}. It keeps only its recent runs.')
-        if file := self.get_query_argument("file", ""):
-            return self.redirect(f"{self.base_url}files{quote(posixpath.normpath(f'/{job["notebook"]}/../{file}'))}")
         if "open" in self.request.query_arguments and runs and runs[0]["result"]:
             return self.redirect(f"{self.base_url}lab/tree/{quote(runs[0]['result'])}")
         run, path = await _on_share(self._find_report, runs)
+        if link := self.get_query_argument("file", "", strip=False):
+            return await self._send_linked(job, run, link)
         header = self._render_page("report.html.j2", job=job, run=run, has_report=path is not None, is_pinned=number is not None)
         if path is None:
             self.finish(header)
         else:
-            await self._send(header, path)
+            await self._send(header, path, len(files.REPORT_START))
 
-    async def _send(self, header: bytes, path: Path) -> None:
+    async def _send_linked(self, job: Json, run: Json | None, link: str) -> None:
+        path = links.FILES_ROUTE.sub("", link) if link.startswith("/") else f"{job['notebook']}/../{link}"
+        current_url = f"{self.base_url}files{quote(posixpath.normpath(f'/{path}'))}"
+        # The runs of 0.6.0 kept no files.
+        if run is None or not await _on_share(files.kept_folder(run["key"]).exists):
+            return self.redirect(current_url)
+        kept = links.kept_path(run["key"], link)
+        if not await _on_share(lambda: run["result"] and self.may_read(run["result"]) and kept.exists()):
+            message = f'Run {run["number"]} has no copy of "{link}", which may have changed since. The log of the run has the reason.'
+            raise self._refusal(404, message, heading="File not kept", current_url=current_url)
+        kind, compression = mimetypes.guess_file_type(link)
+        kind = kind if kind and not compression else "application/octet-stream"
+        self.set_header("Content-Type", f"{kind}; charset=utf-8" if kind.startswith("text/") else kind)
+        self.set_header("Content-Disposition", f"inline; filename*=utf-8''{quote(posixpath.basename(link))}")
+        await self._send(b"", kept, 0)
+
+    async def _send(self, header: bytes, path: Path, start: int) -> None:
         descriptor = await _on_share(os.open, path, os.O_RDONLY)
         try:
             status = await _on_share(os.fstat, descriptor)
@@ -132,7 +152,6 @@ class ReportsHandler(JupyterHandler):
             self.set_header("Etag", f'"{hashlib.sha256(header).hexdigest()[:32]}-{status.st_mtime_ns}"')
             if self.check_etag_header():
                 return self.set_status(304)
-            start = len(files.REPORT_START)
             self.set_header("Content-Length", len(header) + status.st_size - start)
             self.write(header)
             with suppress(StreamClosedError):

@@ -18,6 +18,7 @@ JAVASCRIPT = "application/javascript"
 PLOTLY = "application/vnd.plotly.v1+json"
 BOKEH_LOADER = "application/vnd.bokehjs_load.v0+json"
 WIDGET_STATE = "application/vnd.jupyter.widget-state+json"
+WIDGET_VIEW = "application/vnd.jupyter.widget-view+json"
 ICON_FONT = "1551f4f60c37af51121f.woff2"
 VEGA = re.compile(r"application/vnd\.vega(lite)?\.v\d+[+.]json")
 BOKEH_URL = re.compile(r'"https://cdn\.bokeh\.org/bokeh/release/(bokeh[a-z-]*)-([\d.]+)\.min\.js",?')
@@ -67,7 +68,12 @@ class Scripts:
         for model in notebook.metadata.get("widgets", {}).get(WIDGET_STATE, {}).get("state", {}).values():
             state = model["state"]
             self._widget_modules.update(filter(None, [model["model_module"], state.get("_view_module")]))
-            outputs += state.get("outputs", []) if model["model_name"] == "OutputModel" else []
+            if model["model_name"] == "OutputModel":
+                # A widget renders its own outputs, so its warnings and tracebacks cannot be marked as code.
+                state["outputs"] = [output for output in state.get("outputs", []) if output.get("name") != "stderr"]
+                for error in (output for output in state["outputs"] if "traceback" in output):
+                    error["traceback"] = []
+                outputs += state["outputs"]
             texts += [state.get("description"), state.get("value")]
         for output in outputs:
             data = output.get("data", {})
@@ -77,7 +83,7 @@ class Scripts:
         self._has_math |= any(isinstance(text, str) and MATH.search(text) for text in texts)
 
     def _html_for(self, data: dict[str, Any]) -> str | None:
-        if "application/vnd.jupyter.widget-view+json" in data:
+        if WIDGET_VIEW in data:
             return None
         if PLOTLY in data and (plotly := _find(self._module_path, "plotly/package_data/plotly.min.js")):
             self._libraries.append(plotly)

@@ -158,7 +158,8 @@ class JobRuns:
         with suppress(OSError):
             has_result = await on_share(files.has_result, order["result"])
         times = {"startedMs": started_ms, "endedMs": time.time_ns() // 10**6}
-        run.outcome = {"status": status, "reason": reason[:MAX_REASON], "hasResult": has_result, **times}
+        remarks = {"warnings": report["warnings"]} if "warnings" in report else {}
+        run.outcome = {"status": status, "reason": reason[:MAX_REASON], "hasResult": has_result, **times, **remarks}
         # The daemon may be down until after this container has died.
         await on_share(files.create, f"runs/{key}.outcome", run.outcome)
 

@@ -1,0 +1,79 @@
+"""The files that a report refers to. A run keeps copies of the linked ones, because the next run may overwrite them."""
+
+import hashlib
+import os
+import re
+from contextlib import suppress
+from html import unescape
+from pathlib import Path
+from urllib.parse import unquote
+
+from regent_jupyter.container.settings import notebook_root
+from regent_jupyter.container.visibility import is_visible
+from regent_jupyter.jobs import files
+
+# For one run.
+MAX_KEPT_BYTES = 50 << 20
+MAX_KEPT_FILES = 200
+CHUNK_BYTES = 1 << 20
+# nbconvert normalizes the quotes of attributes. A script is matched only to skip the markup in its strings.
+LINK = re.compile(r'<script\b.*?</script>|(<a\b[^<>]*? href=")([^"]*)', re.S)
+# Jupyter's route for downloads, below any base URL.
+FILES_ROUTE = re.compile(r"^/(?:[^/?#]+/)*?files/")
+# templates/report.html.j2 selects the same links.
+LOCAL = re.compile(rf"(?:{FILES_ROUTE.pattern}|(?![a-z][\w+.-]*:|/))[^?#]+", re.I | re.A)
+
+
+def local_link(attribute: str) -> str | None:
+    """Returns the decoded path of a URL in HTML, if it names one of Jupyter's files."""
+    found = LOCAL.match(unescape(attribute).strip())
+    return unquote(found[0]) if found else None
+
+
+def visible_file(link: str, folder: Path) -> Path:
+    """Resolves a link of a notebook in this folder. Raises ValueError unless it leads to a file that viewers may read."""
+    root = notebook_root()
+    relative = os.path.relpath(root / FILES_ROUTE.sub("", link) if link.startswith("/") else folder / link, root)
+    if not is_visible(str(root), relative) or not (root / relative).is_file():
+        raise ValueError("it is not a file that viewers may read")
+    return root / relative
+
+
+def kept_path(key: str, link: str) -> Path:
+    return files.kept_folder(key) / hashlib.sha256(os.path.normpath(link).encode(errors="replace")).hexdigest()
+
+
+def _copy(source: Path, target: Path, room: int) -> int:
+    """Copies a file durably, and returns its size."""
+    with open(source, "rb") as reader, open(target, "wb") as writer:
+        before = os.fstat(reader.fileno())
+        if before.st_size > room:
+            raise ValueError(f"a run keeps at most {MAX_KEPT_BYTES >> 20} MiB")
+        for _ in range(0, before.st_size, CHUNK_BYTES):
+            writer.write(reader.read(CHUNK_BYTES))
+        if writer.tell() != before.st_size or os.fstat(reader.fileno()).st_mtime_ns != before.st_mtime_ns:
+            raise ValueError("it changed while it was copied")
+        writer.flush()
+        os.fsync(writer.fileno())
+    return before.st_size
+
+
+def keep_files(html: str, folder: Path, key: str) -> dict[str, str]:
+    """Copies the files that a report links to, and returns the reason for each link that has no copy."""
+    links = dict.fromkeys(os.path.normpath(link) for _, url in LINK.findall(html) if (link := local_link(url)))
+    if links:
+        files.kept_folder(key).mkdir(0o700, exist_ok=True)
+    partial = files.kept_folder(key) / "partial"
+    sizes: list[int] = []
+    problems: dict[str, str] = {}
+    for link in links:
+        if len(sizes) == MAX_KEPT_FILES:
+            return problems | {link: f"a run keeps only the first {MAX_KEPT_FILES} files"}
+        try:
+            sizes.append(_copy(visible_file(link, folder), partial, MAX_KEPT_BYTES - sum(sizes)))
+            partial.rename(kept_path(key, link))
+        except (OSError, ValueError) as error:
+            problems[link] = str(error)
+            with suppress(OSError):
+                partial.unlink()
+    return problems

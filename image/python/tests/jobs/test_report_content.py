@@ -1,0 +1,53 @@
+"""What the conversion puts into a report."""
+
+import pytest
+from nbformat import v4
+
+from regent_jupyter.reports import convert, readers
+
+
+def report(root, *cells):
+    return convert.to_html(v4.new_notebook(cells=list(cells)), "job", root, [])
+
+
+def cell(name, *tags):
+    return v4.new_code_cell(f"{name}_source", outputs=[v4.new_output("stream", text=f"{name}_printed")], metadata={"tags": list(tags)})
+
+
+def test_tagged_parts_are_left_out(root):
+    note = v4.new_markdown_cell("d_source", metadata={"tags": ["remove_cell"]})
+    html = report(root, cell("a", "remove-cell"), cell("b", "remove-output"), cell("c", "remove-input"), note)
+    assert [text for name in "abcd" for text in (f"{name}_source", f"{name}_printed") if text in html] == ["b_source", "c_printed"]
+
+
+def test_the_copy_for_readers_has_neither_code_nor_warnings(root):
+    noisy = cell("a")
+    noisy.outputs += [
+        v4.new_output("stream", name="stderr", text="a_warning"),
+        v4.new_output("error", ename="KeyError", evalue="<b>", traceback=["a_traceback"]),
+    ]
+    html = report(root, v4.new_markdown_cell("<div>\n\n[CSV](<a&b c.csv>)"), noisy)
+    copy = readers.without_code(html, "https://example.org/reports/a/1")
+    for text in ("a_source", "a_warning", "a_traceback"):
+        assert (text in html, text in copy) == (True, False)
+    for text in ("a_printed", "KeyError: &lt;b&gt;", '"https://example.org/reports/a/1?file=a%26b%20c.csv"'):
+        assert text in copy
+    with pytest.raises(ValueError, match="earlier release"):
+        readers.without_code('<main class="regent-report">')
+
+
+@pytest.mark.parametrize(
+    "source",
+    [
+        "<img width=9 src='attachment:a b.png'>",
+        "![](<attachment:a b.png>)",
+        "![](attachment:a%20b.png)",
+        "![](图.png#left)",
+        "![](/files/图.png)",
+        "<video poster=图.png src=none.mp4></video>",
+    ],
+)
+def test_an_image_in_markdown_is_embedded(root, source):
+    (root / "图.png").write_text("image!")
+    html = report(root, v4.new_markdown_cell(source, attachments={"a b.png": {"image/png": "aW1hZ2Uh"}}))
+    assert html.count('="data:image/png;base64,aW1hZ2Uh') == 1
