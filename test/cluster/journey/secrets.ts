@@ -1,6 +1,6 @@
 /** Users' secrets on a real cluster. */
 import assert from 'node:assert/strict';
-import { randomBytes } from 'node:crypto';
+import { hash, randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { test } from 'node:test';
 import { WebSocket } from 'ws';
@@ -57,10 +57,11 @@ export function secretTests(): void {
   });
 
   test('a job gets it and masks it, and Regent has stored it nowhere in plain text', async () => {
-    await asUser(writeNotebook('leak.ipynb', printHex, 'for c in os.environ["DB_PASSWORD"]: print(c, end="", flush=True)'));
+    const printHash = 'import hashlib, os; print(hashlib.sha256(os.environb[b"DB_PASSWORD"]).hexdigest())';
+    await asUser(writeNotebook('leak.ipynb', printHash, 'for c in os.environ["DB_PASSWORD"]: print(c, end="", flush=True)'));
     await regent('jobs add', 'leak.ipynb');
     const { run, text } = JSON.parse(await regent('jobs run', 'leak', '--wait', '--json')) as { run: JobRun; text: string };
-    assert.equal(text, `${hex}\n***\n`);
+    assert.equal(text, `${hash('sha256', value)}\n***\n`);
     assert.match(await asUser(`cat /shared/notebooks/${run.result}`), /"\*\*\*/);
     assert.equal(await asUser(`grep -rlsF ${marker} /shared/notebooks/ /shared/.jupyter/ || true`), '');
     assert.deepEqual(await findUserSecret(name, marker), []);

@@ -144,6 +144,17 @@ ODBC = "Server=db.example.org;Database=sales_2026;Pwd={purple monkey dishwasher}
         (DATABASE, "ssw0rd-Walnut-77"),
         (DATABASE, "ssw0rd-walnut-77"),
         ("db://u:ab/cd-Walnut-77@h/d", "cd-Walnut-7"),
+        ("db://me@srv:Walnut-Tree-77@db/p", "Walnut-Tree-77"),
+        ("db://u:2024/Walnut-Tree-77@db/p", "2024/Walnut-Tree-77"),
+        ("db://u:correct horse battery@db/p", "correct horse battery"),
+        ("Server=x;Pwd=Tom&Jerry 2024;", "Tom&Jerry 2024"),
+        (json.dumps({"password": 'Grün"Wald'}), 'Grün"Wald'),
+        ("scott/Tiger77@db.example.org:1521/production", "Tiger77"),
+        ("Welcome@Walnut7", "Walnut7"),
+        ("https://example.org/abcdefghijk", "url: /abcdefghijk"),
+        ("https://example.org/?appid=QWERTYUIOPASDF12", "QWERTYUIOPASDF12"),
+        ("https://walnut-tree-house-77@example.org", "walnut-tree-house-77"),
+        (WEBHOOK[-24:], base64.b64encode(WEBHOOK[-24:].encode()).decode()[:28]),
         ("Xy@k9Lm2q", "k9Lm2q"),
         ("P@sswordnut", "sswordnut@"),
         (WEBHOOK, WEBHOOK.partition(".org")[2]),
@@ -166,6 +177,19 @@ def test_a_password_is_masked_within_base64(user):
     before, after = Masker([DATABASE]).text(base64.b64encode(f"{user}:P@ssw0rd-Walnut-77".encode()).decode()).split("***")
     assert len(before) <= 6
     assert len(after.rstrip("=")) <= 1
+
+
+@pytest.mark.parametrize(
+    ("value", "text"),
+    [
+        ("postgresql://postgres:postgres@db/production", "postgresql://x"),
+        ("db://u:hunter22@k8s-production-db/b2b_production_orders?driver=ODBC%20Driver%2018", "production_orders, ODBC Driver 18"),
+        ("scott/Tiger77x@db.example.org:1521/production", "db.example.org:1521"),
+        ("b3BlbnNzaC1rZXktdjEAAAAABG5vbmUAAAAEbm9uZQAAAAAAAAABAAAAMwAAAAtzc2gtZW", "AAAAAAAAAAAAAPA/AAAAAAABAAAAMwAAAAAABG5v"),
+    ],
+)
+def test_names_and_padding_stay_readable(value, text):
+    assert Masker([value]).text(text) == text
 
 
 def test_ordinary_text_stays_readable():

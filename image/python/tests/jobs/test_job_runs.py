@@ -353,17 +353,21 @@ def short_wait(run, monkeypatch):
 
 @pytest.mark.slow
 def test_background_work_that_fails_or_never_ends_gives_warnings(run, short_wait):
-    source = """threading.Thread(target=time.sleep, args=[999], name="poller").start()
+    source = """threading.Thread(target=lambda file: time.sleep(999), args=[open("half.csv", "w")], name="poller").start()
 threading.Thread(target=time.sleep, args=[999], daemon=True).start()
-f.ThreadPoolExecutor().submit(lambda: export() or 1 / 0)
+f.ThreadPoolExecutor().submit(lambda: [][0]).exception()
+f.wait([f.ThreadPoolExecutor().submit(lambda: 1 / 0)])
+pool = multiprocessing.pool.ThreadPool(); pool.apply_async(lambda: time.sleep(4) or export())
+import ipywidgets; display(ipywidgets.HTML("<a href='half.csv'>a</a> <a href='out.csv'>b</a>"))
 threading.Thread(target=lambda: {}["a"]).start()"""
     outcome = run(EXPORT, source, failsOnErrorOutput=True)
     assert outcome["status"] == "succeeded"
     assert outcome["warnings"] == [
         "background work was killed, because it had not ended 2 s after the last cell: poller",
-        "a task of a pool failed after the last cell: ZeroDivisionError: division by zero",
+        "a task of a pool failed: ZeroDivisionError: division by zero",
         "a thread failed in cell 2: KeyError: 'a'",
     ]
+    assert [path.read_text() for path in files.kept_folder("k").iterdir()] == ["all"]
 
 
 @pytest.mark.slow

@@ -115,6 +115,7 @@ async def test_a_run_keeps_the_linked_files_that_viewers_may_read_until_it_expir
         response = await get("reports/销售", file=name)
         assert (response.body, response.headers["Content-Security-Policy"]) == (b"whole", handlers.SANDBOX)
     assert list(problems) == [".env", "link", "missing", "..", "excess.csv"]
+    links.kept_path("k1", ".env").symlink_to(folder / ".env")
     assert {(await get("reports/销售/1", file=name)).code for name in problems} == {404}
     files.clean_up(2, {"renames": [], "isFull": False}, [{"key": "k1", "result": None}])
     assert list((files.FOLDER / "runs").iterdir()) == []

@@ -10,26 +10,38 @@ import re
 import string
 from base64 import b64encode, encodebytes, urlsafe_b64encode
 from collections.abc import Callable
+from contextlib import suppress
 from urllib.parse import quote, quote_plus, unquote
 
 MIN_LENGTH = 6
 PART_LENGTH = 8
 # Shorter words and numbers occur in other text by chance.
 ORDINARY_PART_LENGTH = 12
+# As many bytes in hex. Only a short value gets such parts, because each takes a place in the index.
+ENCODED_PART_LENGTH = 24
+MAX_LENGTH_FOR_ENCODED_PARTS = 256
 # pandas shows only the start of a long value, followed by the ellipsis.
 ELLIPSIS = "..."
 SHORTENED_LENGTHS = range(16, 100)
 
 STRUCTURED = re.compile(r'[a-z\d]://|"\s*:\s*"|^[\w ]+=.*[;\s]\w{3,} ?=[^=]|\n\s*\w+(?: ?=[^=\n]|: )')
-PASSWORD_IN_URL = re.compile(r"://[^\s:/@]*:(?!\d+/)((?:(?!://)\S)+)@")
-PASSWORD_SETTING = re.compile(
-    r"""(?:pass(?:word|wd|phrase)?|pwd|secret|token|key|sig|auth)["']? *[=:] *(?:"((?:\\.|[^"\\])*)"|'([^']*)'|\{([^}"]*)\}|([^\s;&]+))""",
-    re.IGNORECASE,
+# A URL without its scheme, as Oracle's and Go's drivers take it.
+LOGIN = re.compile(r"^\w+[:/](?!//)(.+)@[\w.(-]+[:/][\w)/]")
+PASSWORD_KEY = r"""(?i)(?:pass(?:word|wd|phrase)?|pwd|secret|token|key|sig|auth)["']? *[=:] *"""
+# Where the end of a password is ambiguous, each reading counts.
+PASSWORDS = (
+    LOGIN,
+    re.compile(r"://[^\s:/]*:(?!\d+/\S*[?=])((?:(?!://).)+)@"),
+    re.compile(r"://[^\s:/]*:([^\s/]+)@"),
+    re.compile(r"https?://([^\s:/@]{12,}):?@"),
+    re.compile(PASSWORD_KEY + r"""(?:"((?:\\.|[^"\\])*)"|'([^']*)'|\{([^}"]*)\}|([^\s;&]+))"""),
+    re.compile(PASSWORD_KEY + r"""(?!["'{ ])((?:(?![ &]\w+=)[^;\n])+)"""),
 )
+QUERY_VALUE = re.compile(r"=([^&]{12,})")
 WEB_PATH = re.compile(r"^https?://[^/\s]+(/[^\s#]+)", re.MULTILINE)
 # Base64, or the text between two delimiters.
 FIELD = re.compile(r"""(?<![\w./:])[A-Za-z\d+/]{40,}|[^\s"'/:;,=&?@.(){}\[\]]+""")
-NAME = re.compile(r"(?:(?>[A-Z]?[a-z]{1,15}(?:[A-Z][a-z]{2,15})*|[A-Z]{1,15})?\d{0,8}(?:[-_+]|$))++")
+NAME = re.compile(r"(?:(?>[a-z]\d\d?[a-z]|[A-Z]?[a-z]{1,15}(?:[A-Z][a-z]{2,15})*|[A-Z]{1,15})?\d{0,8}(?:[-_+ ]|$))++")
 WORDS_OR_NUMBER = re.compile(r"(?:(?:[A-Z]?[a-z]+|[A-Z]+)(?:[ ._/-]+|$))+|[\d .,:/-]*")
 ESCAPED_LETTER = re.compile(r"\\+(?:u(?!00[0-7])\w{4}|x\w\w)|%(?:25)?[89A-F][\dA-F]")
 ESCAPED_SIGN = re.compile(r"\\+(?:u\w{4}|.)|%(?:25)?[0-7][\dA-F]|&(?:amp;)?#?\w+;")
@@ -64,11 +76,26 @@ def _lines(value: str) -> set[str]:
 
 
 def _passwords(value: str) -> set[str]:
-    if not STRUCTURED.search(value):
+    if not (STRUCTURED.search(value) or LOGIN.match(value)):
         return _lines(value)
-    settings = map("".join, PASSWORD_SETTING.findall(value))
-    found = {*PASSWORD_IN_URL.findall(value), *settings}
-    return found | set(map(unquote, found))
+    found = {"".join(groups).strip() for pattern in PASSWORDS for groups in pattern.findall(value)}
+    found |= {text for path in WEB_PATH.findall(value) for text in QUERY_VALUE.findall(path)}
+    for text in list(found):
+        with suppress(ValueError):
+            found.add(json.loads(f'"{text}"').encode().decode())
+    # In `postgresql://postgres:postgres@db`, the password is also a name, which stays readable elsewhere.
+    return {f":{text}@" if value.startswith(text) and text.isalpha() else text for text in found | set(map(unquote, found))}
+
+
+def _credentials(value: str) -> set[str]:
+    fields = {field for field in FIELD.findall(value) if not NAME.fullmatch(unquote(field))}
+    return {text for text in (*_passwords(value), *fields, *map(unquote, fields)) if len(text) >= PART_LENGTH}
+
+
+def _windows(texts: set[str], length: int) -> set[str]:
+    """Returns the substrings of this length, except for padding: the zeros in an SSH key also occur in the base64 of any plot."""
+    windows = {text[start : start + length] for text in texts for start in range(len(text) - length + 1)}
+    return {each for each in windows if "AAA" not in each or len(set(each)) > length // 2}
 
 
 def _escaped(texts: set[str]) -> set[str]:
@@ -93,27 +120,30 @@ def spellings_of(value: str) -> set[str]:
     """Returns the texts that are masked if they appear in full."""
     whole = value.strip() if len(value.strip()) >= MIN_LENGTH else value
     passwords = _passwords(value)
-    paths = {path for found in WEB_PATH.findall(value) for path in (found, found.partition("?")[0]) if not is_ordinary(path)}
+    paths = {path for found in WEB_PATH.findall(value) for path in (found, found.partition("?")[0]) if len(path) >= MIN_LENGTH}
+    # An ordinary path counts only where requests prints it.
+    paths = {f"url: {path}" if is_ordinary(path) else path for path in paths}
     # A URL's parser splits a password at these characters, and its error then quotes a piece that may be shorter than a part.
-    pieces = {piece for each in passwords for piece in re.split("[@:/?#]", each) if len(each) / 2 < len(piece) < ORDINARY_PART_LENGTH}
-    # A word counts only in front of the host. Otherwise `p@ssword` would mask the word "password".
-    pieces = {f"{piece}@" if WORDS_OR_NUMBER.fullmatch(piece) else piece for piece in pieces - passwords}
+    pieces = {piece for each in passwords if len(each) < 2 * ORDINARY_PART_LENGTH for piece in re.split("[@:/?#]", each)}
+    pieces = {piece for piece in pieces if not WORDS_OR_NUMBER.fullmatch(piece)}
+    pieces |= {f"{rest}@" for each in passwords if (rest := each.partition("@")[2]) not in pieces and is_ordinary(rest)}
     shortened = {whole[:length] + ELLIPSIS for length in SHORTENED_LENGTHS if length < len(whole)}
     encoded = {form for text in (whole, *passwords) if len(text) >= MIN_LENGTH for form in _encoded(text)}
+    if len(value) <= MAX_LENGTH_FOR_ENCODED_PARTS:
+        encoded |= _windows({form for text in _credentials(value) for form in _encoded(text)}, ENCODED_PART_LENGTH)
     escaped = _escaped({whole, *_lines(value), *passwords, *paths, *pieces})
     return escaped | encoded | shortened | {html.escape(text, quote=False) for text in shortened}
 
 
 def parts_of(value: str) -> set[str]:
     """Returns every PART_LENGTH consecutive characters of the credentials. Host names and SQL identifiers change their case."""
-    fields = {field for field in FIELD.findall(value) if not NAME.fullmatch(field)}
-    credentials = {text for text in (*_passwords(value), *fields, *map(unquote, fields)) if len(text) >= PART_LENGTH}
-    texts = _escaped(credentials) | {change(text) for text in credentials for change in (str.lower, str.upper)}
-    return {text[start : start + PART_LENGTH] for text in texts for start in range(len(text) - PART_LENGTH + 1)}
+    credentials = _credentials(value)
+    return _windows(_escaped(credentials) | {change(text) for text in credentials for change in (str.lower, str.upper)}, PART_LENGTH)
 
 
 def is_ordinary(part: str) -> bool:
-    """Returns whether text that matches a part of a secret may do so by chance. An escape sequence counts as one character."""
+    """Returns whether text that matches a part of a secret may do so by chance. An escape sequence or padding counts as one character."""
     plain = ESCAPED_SIGN.sub("-", ESCAPED_LETTER.sub("é", part))
+    plain = re.sub("A{3,}", "A", plain)
     core = plain.strip(string.punctuation + " ")
     return len(plain) < PART_LENGTH or (len(core) < ORDINARY_PART_LENGTH and WORDS_OR_NUMBER.fullmatch(core) is not None)

@@ -11,6 +11,9 @@ import multiprocessing
 import sys
 import threading
 import time
+from collections.abc import Callable
+from concurrent.futures import Future
+from traceback import format_exception_only
 from typing import Any
 
 POLL_S = 0.05
@@ -18,18 +21,47 @@ POLL_S = 0.05
 SEARCH_EVERY_S = 1
 KERNEL_MODULES = ("ipykernel", "IPython", "pydevd", "_pydev")
 
+_failures: dict[object, str] = {}
+
 
 def _threads() -> list[Any]:
     own = (threading.main_thread(), threading.current_thread())
     return [each for each in threading.enumerate() if each not in own and not type(each).__module__.startswith(KERNEL_MODULES)]
 
 
-def _pool_tasks() -> list[Any]:
-    """Returns the unfinished futures of all executors. Nothing lists them, and a notebook need not keep a reference to either."""
-    if all(thread.daemon for thread in _threads()):
-        return []
-    futures = [getattr(each, "future", None) for each in gc.get_objects() if type(each).__name__ == "_WorkItem"]
-    return [future for future in futures if future and not future.done()]
+def watch_futures() -> None:
+    """Records the exceptions that nothing fetches. A future is often discarded before the notebook ends."""
+    set_exception = Future.set_exception
+
+    def record(future: Future[Any], exception: BaseException | None) -> None:
+        _failures[vars(future).setdefault("regent_key", object())] = "".join(format_exception_only(type(exception), exception))
+        set_exception(future, exception)
+
+    def fetching(method: Callable[..., Any]) -> Callable[..., Any]:
+        def fetch(future: Future[Any], timeout: float | None = None) -> Any:
+            try:
+                return method(future, timeout)
+            finally:
+                _failures.pop(vars(future).get("regent_key"), None)
+                # The traceback would otherwise form a cycle with the future.
+                del future
+
+        return fetch
+
+    # The kernel may lack regent_jupyter.upstream.patch.
+    patched: Any = Future
+    patched.set_exception, patched.result, patched.exception = record, fetching(Future.result), fetching(Future.exception)
+
+
+def _pool_tasks() -> list[Callable[[], bool]]:
+    """Returns a test for the end of each unfinished task. Nothing lists the executors, and a notebook need not keep a reference."""
+    threads = _threads()
+    objects = [] if all(thread.daemon for thread in threads) else gc.get_objects()
+    tests = [each.future.done for each in objects if type(each).__name__ == "_WorkItem" and hasattr(each, "future")]
+    # In a pool of multiprocessing, the last argument of this thread holds the outstanding results.
+    handlers = [thread for thread in threads if thread.name.endswith("(_handle_results)")]
+    tests += [lambda thread=thread: not getattr(thread, "_args", [None])[-1] for thread in handlers]
+    return [is_done for is_done in tests if not is_done()]
 
 
 def _busy_names() -> list[str]:
@@ -41,9 +73,6 @@ def _busy_names() -> list[str]:
         frame = frames.get(thread.ident)
         if hasattr(thread, "pending_work_items"):
             workers.update(thread.processes)
-        elif thread.name.endswith("(_handle_results)"):
-            # The last argument of this thread holds the pool's outstanding results.
-            names += ["a pool of multiprocessing"] if getattr(thread, "_args", [None])[-1] else []
         elif not thread.daemon and not (frame and frame.f_code.co_name == "_worker" and "_WorkItem" in frame.f_globals):
             names.append(thread.name)
     children = multiprocessing.active_children()
@@ -60,14 +89,13 @@ def wait(limit_s: float, limits_pools: bool) -> str:
         before, tasks, names = _busy_names(), _pool_tasks(), _busy_names()
         if not (before or tasks or names):
             break
-        for task in tasks:
-            while not task.done() and not (limits_pools and time.monotonic() > deadline):
+        for is_done in tasks:
+            while not is_done() and not (limits_pools and time.monotonic() > deadline):
                 time.sleep(POLL_S)
-            if task.done() and not task.cancelled() and (error := task.exception()):
-                warnings = [f"a task of a pool failed after the last cell: {type(error).__name__}: {error}"]
         if is_late and ((limits_pools and tasks) or (names and not tasks)):
             left = ", ".join(names) or "a pool"
-            warnings.insert(0, f"background work was killed, because it had not ended {limit_s:.0f} s after the last cell: {left}")
+            warnings.append(f"background work was killed, because it had not ended {limit_s:.0f} s after the last cell: {left}")
             break
         time.sleep(POLL_S if tasks else SEARCH_EVERY_S)
+    warnings += [f"a task of a pool failed: {text}" for text in list(_failures.values())[:1]]
     return json.dumps(warnings).encode().hex()

@@ -29,6 +29,8 @@ JSON_TYPE = re.compile(r"application/(.*\+)?json")
 BYPASS_FORWARDING = "import atexit, os, sys; atexit.register(os.dup2, os.dup(2), 2); os.dup2(sys.stderr.fileno(), 2)"
 # Otherwise `exit()` would stop the kernel before its background work has ended.
 STAY_AFTER_EXIT = "get_ipython().unobserve_all('exit_now')"
+# The globals of background.py in the kernel, where neither the notebook's names nor `%reset` affect them.
+BACKGROUND_SCOPE = "__import__('sys').__dict__.setdefault('regent_background', {})"
 
 
 def _storable(kind: str, value: object) -> tuple[str, object]:
@@ -80,6 +82,8 @@ class LoggingClient(NotebookClient):
         client = await super().async_start_new_kernel_client()
         if self.km and self.km.kernel_spec and self.km.kernel_spec.language.lower() == "python":
             expressions = {"stderr": f"exec({BYPASS_FORWARDING!r}, {{}})", "path": "__import__('sys').path", "exit": STAY_AFTER_EXIT}
+            source = Path(__file__).with_name("background.py").read_text() + "watch_futures()"
+            expressions["background"] = f"exec({source!r}, {BACKGROUND_SCOPE})"
             reply: Any = await self.async_wait_for_reply(client.execute("", silent=True, user_expressions=expressions))
             with suppress(LookupError, TypeError, ValueError, SyntaxError):
                 self._module_path = ast.literal_eval(reply["content"]["user_expressions"]["path"]["data"]["text/plain"])
@@ -110,8 +114,7 @@ class LoggingClient(NotebookClient):
         """Runs background.py in a Python kernel, and returns its warnings. Output goes to the last cell meanwhile."""
         if not self._module_path or self._index is None or self.kc is None:
             return []
-        source = Path(__file__).with_name("background.py").read_text()
-        call = f"(lambda scope: __import__('builtins').exec({source!r}, scope) or scope['wait']({limit_s}, {limits_pools}))({{}})"
+        call = f"{BACKGROUND_SCOPE}['wait']({limit_s}, {limits_pools})"
         cell = self._stderr_cell = self.nb.cells[self._index]
         self.set_trait("record_timing", False)
         reply: Any = None

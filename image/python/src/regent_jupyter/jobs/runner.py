@@ -90,6 +90,8 @@ class Execution(LoggingClient):
         self._is_strict = order.get("failsOnErrorOutput", False)
         self._deadline = time.monotonic() + order.get("timeoutMs", math.inf) / 1000
         self._warnings: list[str] = []
+        # The files that were open for writing when background work was given up.
+        self._unfinished: set[str] = set()
         self._result = notebook_root() / order["result"]
         self._folder = (notebook_root() / order["notebook"]).parent
         self._has_result = threading.Event()
@@ -135,7 +137,11 @@ class Execution(LoggingClient):
 
     async def _finish(self) -> None:
         left_s = math.inf if self._is_strict else max(0, self._deadline - time.monotonic() - SHUTDOWN_S) / 2
-        self._warnings[:0] = await self._await_background(min(THREAD_WAIT_S, left_s), limits_pools=not self._is_strict)
+        warnings = await self._await_background(min(THREAD_WAIT_S, left_s), limits_pools=not self._is_strict)
+        self._warnings[:0] = warnings
+        for process in psutil.Process().children(recursive=True) if warnings else []:
+            with suppress(psutil.Error, OSError):
+                self._unfinished.update(file.path for file in process.open_files() if file.mode != "r")
         self._check_shown_errors()
 
     def _write(self, notebook: str, log: list[str]) -> None:
@@ -254,7 +260,7 @@ class Execution(LoggingClient):
 
             html = convert.to_html(self._saved, self._order["job"], self._folder, self._module_path)
             files.require_free(files.report_of(self._result))
-            problems = links.keep_files(html, self._folder, self._order["key"])
+            problems = links.keep_files(html, self._folder, self._order["key"], self._unfinished)
             files.publish(files.report_of(self._result), html)
             if problems:
                 lines = (f'Warning: the linked file "{link}" was not kept: {why}\n' for link, why in problems.items())

@@ -135,7 +135,7 @@ class ReportsHandler(JupyterHandler):
         if run is None or not await _on_share(files.kept_folder(run["key"]).exists):
             return self.redirect(current_url)
         kept = links.kept_path(run["key"], link)
-        if not await _on_share(lambda: run["result"] and self.may_read(run["result"]) and kept.exists()):
+        if not await _on_share(lambda: run["result"] and self.may_read(run["result"]) and links.is_copy(kept)):
             message = f'Run {run["number"]} has no copy of "{link}", which may have changed since. The log of the run has the reason.'
             raise self._refusal(404, message, heading="File not kept", current_url=current_url)
         kind, compression = mimetypes.guess_file_type(link)
@@ -145,7 +145,7 @@ class ReportsHandler(JupyterHandler):
         await self._send(b"", kept, 0)
 
     async def _send(self, header: bytes, path: Path, start: int) -> None:
-        descriptor = await _on_share(os.open, path, os.O_RDONLY)
+        descriptor = await _on_share(os.open, path, os.O_RDONLY | os.O_NOFOLLOW)
         try:
             status = await _on_share(os.fstat, descriptor)
             self.set_header("Content-Security-Policy", SANDBOX)

@@ -1,8 +1,11 @@
 """The files that a report refers to. A run keeps copies of the linked ones, because the next run may overwrite them."""
 
 import hashlib
+import json
 import os
 import re
+import stat
+from collections.abc import Collection
 from contextlib import suppress
 from html import unescape
 from pathlib import Path
@@ -18,6 +21,9 @@ MAX_KEPT_FILES = 200
 CHUNK_BYTES = 1 << 20
 # nbconvert normalizes the quotes of attributes. A script is matched only to skip the markup in its strings.
 LINK = re.compile(r'<script\b.*?</script>|(<a\b[^<>]*? href=")([^"]*)', re.S)
+WIDGET_STATE = re.compile(r'<script type="application/vnd.jupyter.widget-state\+json">(.*?)</script>', re.S)
+JSON_STRING = re.compile(r'"(?:[^"\\]++|\\.)*+"')
+LINK_IN_WIDGET = re.compile(r"""<a\s[^<>]*?href=(?:"([^"]*)"|'([^']*)')""")
 # Jupyter's route for downloads, below any base URL.
 FILES_ROUTE = re.compile(r"^/(?:[^/?#]+/)*?files/")
 # templates/report.html.j2 selects the same links.
@@ -43,6 +49,21 @@ def kept_path(key: str, link: str) -> Path:
     return files.kept_folder(key) / hashlib.sha256(os.path.normpath(link).encode(errors="replace")).hexdigest()
 
 
+def is_copy(path: Path) -> bool:
+    """Returns whether a run has kept this file. A symbolic link in its place could lead to one that viewers may not read."""
+    with suppress(FileNotFoundError):
+        return stat.S_ISDIR(path.parent.lstat().st_mode) and stat.S_ISREG(path.lstat().st_mode)
+    return False
+
+
+def _urls_in(html: str) -> list[str]:
+    urls = [url for _, url in LINK.findall(html)]
+    for text in JSON_STRING.findall("".join(WIDGET_STATE.findall(html))):
+        with suppress(ValueError):
+            urls += map("".join, LINK_IN_WIDGET.findall(json.loads(text)))
+    return urls
+
+
 def _copy(source: Path, target: Path, room: int) -> int:
     """Copies a file durably, and returns its size."""
     with open(source, "rb") as reader, open(target, "wb") as writer:
@@ -58,9 +79,9 @@ def _copy(source: Path, target: Path, room: int) -> int:
     return before.st_size
 
 
-def keep_files(html: str, folder: Path, key: str) -> dict[str, str]:
+def keep_files(html: str, folder: Path, key: str, unfinished: Collection[str] = ()) -> dict[str, str]:
     """Copies the files that a report links to, and returns the reason for each link that has no copy."""
-    links = dict.fromkeys(os.path.normpath(link) for _, url in LINK.findall(html) if (link := local_link(url)))
+    links = dict.fromkeys(os.path.normpath(link) for url in _urls_in(html) if (link := local_link(url)))
     if links:
         files.kept_folder(key).mkdir(0o700, exist_ok=True)
     partial = files.kept_folder(key) / "partial"
@@ -70,7 +91,10 @@ def keep_files(html: str, folder: Path, key: str) -> dict[str, str]:
         if len(sizes) == MAX_KEPT_FILES:
             return problems | {link: f"a run keeps only the first {MAX_KEPT_FILES} files"}
         try:
-            sizes.append(_copy(visible_file(link, folder), partial, MAX_KEPT_BYTES - sum(sizes)))
+            source = visible_file(link, folder)
+            if os.path.realpath(source) in unfinished:
+                raise ValueError("it was still being written when the run ended")
+            sizes.append(_copy(source, partial, MAX_KEPT_BYTES - sum(sizes)))
             partial.rename(kept_path(key, link))
         except (OSError, ValueError) as error:
             problems[link] = str(error)

@@ -79,6 +79,7 @@ PATCHED_IF_INSTALLED = (
 # Public attributes and settings that Regent assigns or extends. After a rename, the assignment would succeed and have no effect.
 ASSIGNED = (
     Use("data.terminals", "tornado.routing:Rule", "target"),
+    Use("jobs.background", "concurrent.futures:Future", "exception result set_exception"),
     Use("jobs.client", "nbclient:NotebookClient", "clear_before_next_output"),
     Use("jobs.runner", "nbclient:NotebookClient", "on_cell_start"),
     Use("kernels.server.connection", _CONNECTION, "channels"),
