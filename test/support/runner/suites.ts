@@ -101,7 +101,7 @@ export const suites: ReadonlyMap<string, Suite> = new Map<string, Suite>([
       ...withClusters,
       folders: ['browser'],
       ci: /\/(cluster|team-tutorial)\.test/,
-      parallel: /(?<!\/cluster|\/team-tutorial)\.test/,
+      parallel: /(?<!\/cluster|\/job-results|\/team-tutorial)\.test/,
       mode: 'alone',
     },
   ],
