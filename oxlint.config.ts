@@ -85,6 +85,7 @@ const harmlessAdapters = [
   'etcd/measure',
   '{gateway-client,heal-backlog,host-probe,local-addresses,oidc-settings,readiness}',
   'mesos/{access,operator}',
+  'notify/destinations',
   'ssh/{jobs,operator-login,reload,renewal,scripts}',
   'store/{infra-etcd,key-file,login-key,route-key}',
   'tls/authority',
@@ -99,7 +100,7 @@ const opensAdapters: Record<string, readonly string[]> = {
   'features/tls-renewal': ['tls/own-certificate'],
   inspector: ['tls/served-certificate'],
   'metrics/collect': ['etcd/clients'],
-  'notifications/notifier': ['notify/{destinations,send}'],
+  'notifications/notifier': ['notify/send'],
   'recheck-users': ['clients/oidc'],
   'stored-nodes': ['store/cluster-store'],
 };

@@ -4,6 +4,7 @@ import { fence } from '../domain/fence.ts';
 import type { Decision, Observation, RunReport } from '../domain/jobs/decide.ts';
 import { formatInstant } from '../domain/jobs/job.ts';
 import { Ledger } from '../domain/jobs/ledger.ts';
+import { isDelayed } from '../domain/jobs/retries.ts';
 import type { KernelHost } from '../domain/jupyter/kernel-lease.ts';
 import type { JobStore, Poll } from '../ports/job-store.ts';
 import { effect } from './effect.ts';
@@ -61,8 +62,7 @@ export function defineJobActors(port: JobStore, lease: { holdsLease(): boolean }
     return { nowMs: store.nowMs(), writer: first, hosts: [...hosts], preferred: preferredHost(), reports: new Map(reports), renames };
   }
 
-  async function awaitDueTime(ledger: Ledger, signal: AbortSignal): Promise<void> {
-    const { nextMs } = ledger;
+  async function awaitTime(nextMs: number, signal: AbortSignal): Promise<void> {
     if (nextMs === Infinity) return never();
     while (!signal.aborted && store.nowMs() < nextMs) await pause(Math.min(nextMs - store.nowMs(), readClockEveryMs), signal);
   }
@@ -99,7 +99,8 @@ export function defineJobActors(port: JobStore, lease: { holdsLease(): boolean }
     /** A start is never repeated. If it does not arrive, the next poll voids the run, which is then placed again. */
     startRuns: effect<void, { decision: Decision }>(async ({ decision: { ledger, starts } }, signal) => {
       const sent = ledger.runsThatAre('running').flatMap(({ job, run }) => {
-        const { name, notebook, parameters, timeoutMs, rulesVersion, failsOnErrorOutput } = job;
+        const { name, notebook, timeoutMs, rulesVersion, failsOnErrorOutput } = job;
+        const parameters = run.parameters ?? job.parameters;
         const start = starts.find(({ key }) => key === run.key);
         if (start === undefined) return [];
         const about = { key: start.key, job: name, number: run.number, due: formatInstant(run.dueMs), result: run.result ?? '' };
@@ -113,10 +114,12 @@ export function defineJobActors(port: JobStore, lease: { holdsLease(): boolean }
       // XState does not abort the signal of an actor that has resolved, so the losers of the race would go on.
       const ended = new AbortController();
       const waiting = AbortSignal.any([signal, ended.signal]);
+      const queued = view.ledger.runsThatAre('queued').map(({ run }) => run);
+      const delayed = queued.filter((run) => isDelayed(run, store.nowMs()));
       await Promise.race([
-        awaitDueTime(view.ledger, waiting),
+        awaitTime(Math.min(view.ledger.nextMs, ...delayed.map(({ notBeforeMs = 0 }) => notBeforeMs)), waiting),
         ...view.hosts.map((host) => awaitEnd(view, host, waiting)),
-        ...(view.ledger.runsThatAre('queued').length > 0 ? [pause(retryQueuedMs, waiting)] : []),
+        ...(queued.length > delayed.length ? [pause(retryQueuedMs, waiting)] : []),
       ]).finally(() => ended.abort());
     }),
   };

@@ -40,6 +40,8 @@ export class SimJobStore {
   loss = 0;
   /** The range of a run's duration. */
   durationsMs: readonly [number, number] = [1_000, 8_000];
+  /** The probability that a run fails, by job. */
+  readonly failureRates = new Map<string, number>();
   /** Called before each request and before each response. It may kill the daemon. */
   onStep: ((from: Place, step: string) => void) | null = null;
   readonly #world: SimWorld;
@@ -149,7 +151,9 @@ export class SimJobStore {
     const finish = (): unknown => {
       if (!host.alive) return undefined;
       if (!this.#hasLease(host)) return this.#world.clock.setTimeout(finish, 1_000);
-      const outcome = { status: 'succeeded', reason: null, startedMs, endedMs: this.nowMs, hasResult: true } as const;
+      const rate = this.failureRates.get(order.job);
+      const status = rate !== undefined && this.#random.chance(rate) ? 'failed' : 'succeeded';
+      const outcome = { status, reason: null, startedMs, endedMs: this.nowMs, hasResult: true } as const;
       if (this.#hasShare(host)) this.#store(key, outcome);
       host.runs = host.runs.filter((each) => each !== key);
       return known.set(key, outcome);

@@ -1,5 +1,5 @@
 /** A user with scheduled jobs, the faults that concern only jobs, and their invariants. */
-import { formatInstant, isActive, jobDefaults, type Job, type JobDefinition } from '../domain/jobs/job.ts';
+import { formatInstant, isActive, jobDefaults, type Job, type JobDefinition, type JobRun } from '../domain/jobs/job.ts';
 import type { JobChanges, JobRequest } from '../domain/jobs/requests.ts';
 import type { RunOrder } from '../ports/job-store.ts';
 import type { SimContainer } from './containers.ts';
@@ -21,6 +21,16 @@ const definitions: readonly JobDefinition[] = [
 ];
 /** Only this job's edits change its due times. The others get another spelling of every minute, so each minute still needs its record. */
 const rescheduled: JobDefinition = { ...everyMinute, name: 'rescheduled', notebook: 'report.ipynb' };
+/** Most of its attempts fail. It allows overlap, so only the rule for attempts keeps two of them apart. */
+const flaky = {
+  ...everyMinute,
+  name: 'flaky',
+  notebook: 'flaky.ipynb',
+  overlap: 'allow',
+  retries: 1,
+  failureRetries: 2,
+  retryDelayMs: 7_000,
+} as const;
 const sameTimes: readonly JobChanges[] = [{ schedule: '0-59 * */1 * *' }, { schedule: '* * * * *' }, { timezone: 'Asia/Kathmandu' }];
 const otherTimes: readonly JobChanges[] = [{ schedule: null }, { schedule: '*/2 * * * *' }, { keep: 1 }, { overlap: 'allow' }];
 
@@ -31,8 +41,9 @@ export class SimJobs {
   readonly #world: SimWorld;
   readonly #random: Random;
   readonly #violated: (sentence: string) => void;
-  /** The attempt of each key that was ever committed. */
-  readonly #recorded = new Map<string, number>();
+  /** The latest record of each key that was ever committed. */
+  readonly #recorded = new Map<string, JobRun>();
+  #hasClockStepped = false;
   #backups: JobFiles[] = [];
   #hasFaults = false;
   #definitions = definitions;
@@ -43,7 +54,8 @@ export class SimJobs {
     this.#random = new Random(seed ^ 0x10b5);
     this.store = new SimJobStore(world, this.#random, {
       committed: (files) => {
-        for (const { key, attempt } of files.jobs.flatMap(({ runs }) => runs)) if (key !== null) this.#recorded.set(key, attempt);
+        for (const run of files.jobs.flatMap(({ runs }) => runs))
+          if (run.key !== null && run.status !== 'unknown') this.#recorded.set(run.key, run);
         if (this.#hasFaults && files.jobs.length === this.#definitions.length) this.#backups.push(files);
       },
       ordered: ({ key, job, due }) => {
@@ -55,7 +67,8 @@ export class SimJobs {
 
   /** Adds the jobs, and resumes them whenever they are paused. */
   begin({ hasFaults = false, hasEdits = false } = {}): void {
-    if (hasEdits) this.#definitions = [...definitions, rescheduled];
+    if (hasEdits) this.#definitions = [...definitions, rescheduled, flaky];
+    this.store.failureRates.set(flaky.name, 0.7);
     this.#hasFaults = hasFaults;
     if (hasFaults) this.store.durationsMs = [1_000, this.#random.pick([8_000, 40_000, 90_000])];
     // A restore trusts the clock to say how long the original may have run, so a simulation run has only one of the two faults.
@@ -112,28 +125,35 @@ export class SimJobs {
     return jobs.map((job) => this.#failedCheckOf(job)).find((why) => why !== null) ?? null;
   }
 
-  #failedCheckOf({ name, schedule, nextMs, runs }: Job): string | null {
+  #failedCheckOf({ name, schedule, nextMs, runs, failureRetries = 0 }: Job): string | null {
     const { nowMs } = this.store;
     if (schedule !== null && (nextMs ?? 0) < nowMs - tickMs) return `the job ${name} is overdue`;
-    const stuck = runs.find((run) => isActive(run) && (run.startedMs ?? run.dueMs) < nowMs - overdueMs);
+    const stuck = runs.find((run) => isActive(run) && (run.startedMs ?? run.notBeforeMs ?? run.dueMs) < nowMs - overdueMs);
     if (stuck !== undefined) return `run ${stuck.number} of ${name} is still ${stuck.status}`;
     if (nextMs === null || name === rescheduled.name) return null;
     for (let dueMs = runs[0]?.dueMs ?? nextMs; dueMs < nextMs; dueMs += minuteMs) {
       const due = formatInstant(dueMs);
       const [record, ...others] = runs.filter((run) => run.attempt === 1 && run.dueMs <= dueMs && dueMs <= run.lastDueMs);
       if (record === undefined || others.length > 0) return `the job ${name} has no single record for ${due}`;
+      const outcomes = runs.filter((run) => run.dueMs === dueMs).map(({ status }) => status);
+      if (outcomes.at(-1) === 'failed' && outcomes.filter((status) => status === 'failed').length <= failureRetries)
+        return `the job ${name} is not retried for ${due}`;
       const hasStarted = this.starts.some(({ order }) => order.job === name && order.due === due);
-      const isWrong = (hasStarted ? ['missed', 'skipped', 'queued'] : ['succeeded', 'lost']).includes(record.status);
+      const isWrong = (hasStarted ? ['missed', 'skipped', 'queued'] : ['succeeded', 'failed', 'lost']).includes(record.status);
       if (isWrong) return `the job ${name} is recorded as ${record.status} for ${due}, but it has ${hasStarted ? '' : 'not '}started`;
     }
     return null;
   }
 
   #started(order: RunOrder, host: SimContainer): void {
-    const attempt = this.#recorded.get(order.key) ?? 1;
+    const attempt = this.#recorded.get(order.key)?.attempt ?? 1;
     const earlier = this.starts.filter((start) => start.order.job === order.job && start.order.due === order.due);
-    const retries = definitions.find(({ name }) => name === order.job)?.retries ?? 0;
-    if (earlier.length > retries || earlier.some((start) => start.attempt === attempt))
+    const { retries = 0, failureRetries = 0, retryDelayMs = 0 } = this.#definitions.find(({ name }) => name === order.job) ?? {};
+    const failures = earlier.flatMap((start) => this.#recorded.get(start.order.key) ?? []).filter(({ status }) => status === 'failed');
+    if (failures.length > failureRetries) this.#violated(`the job ${order.job} is retried too often for ${order.due}`);
+    if (!this.#hasClockStepped && failures.some(({ endedMs }) => this.store.nowMs < (endedMs ?? 0) + retryDelayMs))
+      this.#violated(`the job ${order.job} is retried before its delay is over`);
+    if (earlier.length - failures.length > retries || earlier.some((start) => start.attempt === attempt))
       this.#violated(`the job ${order.job} starts twice for ${order.due}`);
     const members = this.#world.truth()?.members ?? [];
     for (const { host: other, order: before } of earlier)
@@ -143,6 +163,7 @@ export class SimJobs {
   }
 
   #stepClock(): void {
+    this.#hasClockStepped = true;
     this.store.epochMs += this.#random.int(-150_000, 150_000);
   }
 

@@ -64,6 +64,7 @@ test('the next daemon repeats a refused message with its id, but not to a destin
   webhook.refuse = (response) => response.writeHead(503).end(webhook.url);
   const first = startNotifier(t, file);
   assert.match(await until('the failure is shown', () => first.errors()[0]), /^webhook 1 at [\d.:]+ HTTP status 503 Service Unavailable$/);
+  await until('the mail is recorded', () => first.records.get('notifications')?.includes('"doneFor":["'));
   first.actor.stop();
   webhook.refuse = null;
   const second = startNotifier(t, file, first.records);
@@ -152,6 +153,8 @@ test('an invalid file is refused without quoting it', async () => {
     ['webhook: example.org/hunter22', /starts with http/],
     ['webhook: "hunter22', /line 1 /],
     ['webhook: https://example.org\nca: /hunter22.pem', /PEM/],
+    ['webhook: {url: https://example.org, format: hunter22}', /one of json, teams/],
+    [`${mail}  report-domains: '*.hunter22'`, /plain names/],
     [mail, /mail.to needs a value/],
     [`${mail}  to: "b@example.org\\nBcc: hunter22"`, /plain address/],
     [`${mail}  to: b@example.org, b@example.org`, /twice/],
@@ -173,5 +176,40 @@ test("webhooks use the site's proxy, except for its exceptions and loopback", as
   assert.deepEqual(
     destinations.map(({ target }) => 'url' in target && target.proxy?.origin),
     [site.egressProxy, undefined, undefined],
+  );
+});
+
+test('a hanging webhook delays no other destination, and is not called again meanwhile', async (t) => {
+  using receivers = await startReceivers();
+  const { webhook, smtp, file } = receivers;
+  webhook.refuse = () => undefined;
+  smtp.refuse = 451;
+  const { errors } = startNotifier(t, file);
+  await until('the mail is deferred', () => smtp.refused[0]);
+  smtp.refuse = null;
+  await until('the mail arrives', () => smtp.mails[0]);
+  assert.deepEqual([webhook.refused.length, errors().filter((error) => error.startsWith('webhook'))], [1, []]);
+});
+
+test('a named format selects the body, and Discord is asked to confirm the message', async () => {
+  using webhook = await startWebhook();
+  webhook.refuse = (response) => response.writeHead(response.req.url?.endsWith('?thread_id=1&wait=true') ? 200 : 400).end();
+  assert.equal(await reasonOf({ webhook: [{ url: `${webhook.url}?thread_id=1`, format: 'discord' }] }), 'sent');
+  assert.deepEqual(Object.keys(webhook.refused[0] ?? {}), ['content', 'allowed_mentions', 'headers']);
+});
+
+test('mail greets with a name, which the operator can choose', async () => {
+  const names: string[] = [];
+  using smtp = await startMailServer({ onMailFrom: (_, { hostNameAppearsAs }, done) => done(void names.push(hostNameAppearsAs)) });
+  for (const helo of [undefined, 'lab.example.org']) await sendTo({ mail: { ...smtp.config, helo } });
+  assert.match(names.join(' '), /^[\w.-]+\.[\w-]+ lab\.example\.org$/);
+});
+
+test('destinations keep the ids under which 0.6.0 recorded their deliveries', async () => {
+  const mail = { server: 'smtp://example.org', from: 'a@example.org', to: 'b@example.org', 'report-domains': 'example.org' };
+  const { destinations } = await parseNotifyConfig(stringify({ webhook: 'https://example.org/a', mail }));
+  assert.deepEqual(
+    destinations.map(({ id }) => id),
+    ['1707b211226f', 'f80c0cd35b6e'],
   );
 });

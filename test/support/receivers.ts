@@ -103,7 +103,7 @@ export async function startReceivers(): Promise<Receivers> {
   const smtp = await startMailServer();
   const folder = mkdtempSync(join(tmpdir(), 'regent-notify-'));
   const file = join(folder, 'notify.yaml');
-  writeFileSync(file, stringify({ webhook: webhook.url, mail: smtp.config }), { mode: 0o600 });
+  writeFileSync(file, stringify({ webhook: webhook.url, mail: { ...smtp.config, 'report-domains': ['example.org'] } }), { mode: 0o600 });
   return {
     file,
     webhook,

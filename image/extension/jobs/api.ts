@@ -14,6 +14,11 @@ export interface Run extends RunSummary {
   readonly reason: string | null;
   readonly warnings?: readonly string[];
   readonly result: string | null;
+  readonly attempt: number;
+  readonly notBeforeMs?: number;
+  readonly isAdHoc?: true;
+  readonly parameters?: Job['parameters'];
+  readonly unsentTo?: readonly string[];
 }
 
 export interface Job {
@@ -35,6 +40,9 @@ export interface Job {
   readonly runs: readonly Run[];
   /** A daemon of 0.5.0 omits the fields from here on. */
   readonly rulesVersion?: number;
+  readonly failureRetries?: number;
+  readonly retryDelayMs?: number;
+  readonly mailTo?: readonly string[];
   readonly isFailing?: boolean;
   readonly warnings?: readonly string[];
   readonly recent?: readonly RunSummary[];

@@ -6,6 +6,7 @@ import { call, messageOf, type Job } from './api.ts';
 import { jobsIcon } from './icon.ts';
 import { showLog } from './log-dialog.ts';
 import { hint, input, table, updateChildren } from './parts.ts';
+import { showRunDialog } from './run-dialog.ts';
 import { showJobDialog } from './schedule-dialog.ts';
 import { jobRow, jobSummary, runRow, type Action } from './views.ts';
 
@@ -120,6 +121,7 @@ export class JobsPanel extends Widget {
   async #perform(action: Action, job: Job, run: number): Promise<unknown> {
     if (action === 'select') return undefined;
     if (action === 'edit') return showJobDialog(job.notebook, job);
+    if (action === 'runWith') return showRunDialog(job);
     if (action === 'log') return showLog(job.name, run);
     if (action === 'notebook') return this.#open(job.notebook);
     if (action === 'result') return this.#open(job.runs.find(({ number }) => number === run)?.result ?? '');

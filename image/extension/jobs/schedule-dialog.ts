@@ -2,7 +2,8 @@
 import { Dialog, showDialog } from '@jupyterlab/apputils';
 import { Widget } from '@lumino/widgets';
 import { element } from '../versions/element.ts';
-import { call, messageOf, type Job, type Saved } from './api.ts';
+import { call, type Job, type Saved } from './api.ts';
+import { FormDialog, type Form } from './form-dialog.ts';
 import { ParameterFields } from './parameter-fields.ts';
 import { field, fields, hint, input, select, warning } from './parts.ts';
 import { ScheduleFields } from './schedule-fields.ts';
@@ -12,23 +13,21 @@ const minuteMs = 60_000;
 const numbers = [
   { key: 'timeoutMs', label: 'Timeout (minutes)', unit: minuteMs, fallback: 720 },
   { key: 'deadlineMs', label: 'Latest start (minutes late)', unit: minuteMs, fallback: 60 },
-  { key: 'retries', label: 'Retries of a lost run', unit: 1, fallback: 0 },
   { key: 'keep', label: 'Results to keep', unit: 1, fallback: 20 },
+  { key: 'retries', label: 'Retries of a lost run', unit: 1, fallback: 0 },
+  { key: 'failureRetries', label: 'Retries of a failed run', unit: 1, fallback: 0 },
+  { key: 'retryDelayMs', label: 'Retry delay (minutes)', unit: minuteMs, fallback: 5 },
 ] as const;
 
-interface Form {
-  readonly node: HTMLElement;
-  readonly save: () => Promise<Saved>;
-}
-
-function createForm(path: string, job: Job | undefined): Form {
+function createForm(path: string, job: Job | undefined): Form<Saved> {
   const schedule = new ScheduleFields(job === undefined ? '0 6 * * *' : job.schedule, job?.timezone ?? '');
   const parameters = new ParameterFields(job?.parameters ?? {});
   const name = input(job?.name ?? '', { placeholder: job?.name ?? 'Same as the notebook' });
   const notebook = input(path);
+  const mailTo = input(job?.mailTo?.join(', ') ?? '', { placeholder: 'Addresses, separated by commas' });
   const overlap = select({ skip: 'Skip the next run', allow: 'Run both' }, job?.overlap ?? 'skip');
   const limits = numbers.map((each) => {
-    const shown = String(job === undefined ? each.fallback : job[each.key] / each.unit);
+    const shown = String((job?.[each.key] ?? each.fallback * each.unit) / each.unit);
     return { ...each, box: input(shown, { type: 'number', step: each.unit === 1 ? '1' : 'any', placeholder: shown }) };
   });
   notebook.addEventListener('change', () => void parameters.load(notebook.value));
@@ -50,6 +49,7 @@ function createForm(path: string, job: Job | undefined): Form {
     const settings = {
       ...schedule.value,
       ...Object.fromEntries(given.map(({ key, unit, box }) => [key, Math.round(box.valueAsNumber * unit)])),
+      ...(mailTo.value !== mailTo.defaultValue && { mailTo: mailTo.value.split(/[\s,;]+/).filter(Boolean) }),
       name: name.value.trim() || undefined,
       notebook: notebook.value,
       overlap: overlap.value,
@@ -67,59 +67,19 @@ function createForm(path: string, job: Job | undefined): Form {
     { className: 'regent-job-form' },
     ...(job?.warnings ?? []).map(warning),
     fields(field('Name of the job', name, ...(job ? [hint("A new name changes the report's link.")] : [])), field('Notebook', notebook)),
+    fields(field('Mail the report to', mailTo)),
     element('h3', {}, 'Schedule'),
     schedule.node,
     element('h3', {}, 'Parameters'),
     parameters.node,
     element('details', {}, element('summary', {}, 'More options'), more),
   );
-  return { node, save };
-}
-
-/** Stays open until the daemon has accepted the form, so that an error loses no input. */
-class JobDialog extends Dialog<unknown> {
-  saved: Saved | null = null;
-  readonly #form: Form;
-  readonly #error = element('p', { role: 'alert', className: 'regent-job-problem' });
-
-  constructor(title: string, label: string, form: Form) {
-    const buttons = [Dialog.cancelButton(), Dialog.okButton({ label })];
-    super({ title, body: new Widget({ node: form.node }), buttons, focusNodeSelector: 'select' });
-    this.#form = form;
-    this.addClass('regent-job-dialog');
-    form.node.append(this.#error);
-  }
-
-  override resolve(index?: number): void {
-    const focused = document.activeElement;
-    if (index === 0) this.reject();
-    // The base class takes Enter on any element for the default button.
-    else if (index === undefined && focused instanceof HTMLElement && focused.tagName === 'SUMMARY') focused.click();
-    else if (this.node.ariaBusy === null) void this.#submit();
-  }
-
-  /** Cancels the dialog, unless its request has already been sent. */
-  override reject(): void {
-    if (this.node.ariaBusy === null) super.reject();
-  }
-
-  async #submit(): Promise<void> {
-    this.node.ariaBusy = 'true';
-    this.#error.textContent = '';
-    try {
-      this.saved = await this.#form.save();
-      super.resolve();
-    } catch (error) {
-      this.#error.textContent = messageOf(error);
-      this.#error.scrollIntoView({ block: 'nearest' });
-    }
-    this.node.ariaBusy = null;
-  }
+  return { node, save, focus: 'select' };
 }
 
 /** Adds a job for the notebook, or edits `job`. Resolves to the saved job, or to `null` if the user cancels. */
 export async function showJobDialog(notebook: string, job?: Job): Promise<Job | null> {
-  const dialog = new JobDialog(job ? `Edit ${job.name}` : 'Schedule Notebook', job ? 'Save' : 'Schedule', createForm(notebook, job));
+  const dialog = new FormDialog(job ? `Edit ${job.name}` : 'Schedule Notebook', job ? 'Save' : 'Schedule', createForm(notebook, job));
   await dialog.launch();
   const { saved } = dialog;
   if (saved !== null && saved.warnings.length > 0) {

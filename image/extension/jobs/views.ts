@@ -5,7 +5,7 @@ import { element } from '../versions/element.ts';
 import { isActive, type Job, type Run } from './api.ts';
 import { badge, durationMsOf, formatDuration, hint, row, warning } from './parts.ts';
 
-export type Action = 'select' | 'run' | 'edit' | 'pause' | 'resume' | 'remove' | 'notebook' | 'result' | 'log' | 'cancel';
+export type Action = 'select' | 'run' | 'runWith' | 'edit' | 'pause' | 'resume' | 'remove' | 'notebook' | 'result' | 'log' | 'cancel';
 
 function control(node: HTMLElement, action: Action, { id }: Job, run?: number): HTMLElement {
   Object.assign(node.dataset, { action, job: id, run: run ?? '' });
@@ -52,12 +52,20 @@ export function jobRow(job: Job, isSelected: boolean): HTMLElement {
 
 export function jobSummary(job: Job): readonly HTMLElement[] {
   const pause = job.isPaused ? button('Resume', 'resume', job) : button('Pause', 'pause', job);
-  const actions = [button('Run Now', 'run', job), reportLink(job), button('Edit…', 'edit', job), pause, button('Remove…', 'remove', job)];
+  const actions = [
+    button('Run Now', 'run', job),
+    button('Run With…', 'runWith', job),
+    reportLink(job),
+    button('Edit…', 'edit', job),
+    pause,
+    button('Remove…', 'remove', job),
+  ];
   const facts = {
     Notebook: [button(job.notebook, 'notebook', job)],
     Schedule: [job.description],
     'Next run': [nextOf(job)],
     Parameters: Object.entries(job.parameters).map(([name, value]) => element('code', {}, `${name}=${value}`)),
+    'Mailed to': [job.mailTo?.join(', ') ?? ''],
     'Added by': [job.owner ?? ''],
   };
   const known = Object.entries(facts).filter(([, content]) => content.some(Boolean));
@@ -67,6 +75,16 @@ export function jobSummary(job: Job): readonly HTMLElement[] {
     element('dl', {}, ...known.flatMap(([term, content]) => [element('dt', {}, term), element('dd', {}, ...content)])),
     ...(job.warnings ?? []).map(warning),
   ];
+}
+
+function notesOf({ timezone }: Job, { status, attempt, notBeforeMs, isAdHoc, parameters = {}, unsentTo }: Run): readonly HTMLElement[] {
+  const start = status === 'queued' && notBeforeMs !== undefined ? `, starts ${formatTime(notBeforeMs, { timeZone: timezone })}` : '';
+  const notes = [
+    attempt > 1 && `Attempt ${attempt}${start}`,
+    isAdHoc && ['Ad hoc', ...Object.entries(parameters).map(([name, value]) => `${name}=${value}`)].join(', '),
+    unsentTo && `Not yet mailed to ${unsentTo.join(', ')}`,
+  ];
+  return notes.flatMap((note) => (note ? hint(note) : []));
 }
 
 export function runRow(job: Job, run: Run): HTMLElement {
@@ -80,7 +98,7 @@ export function runRow(job: Job, run: Run): HTMLElement {
   const due = formatTime(dueMs, zone) + (lastDueMs > dueMs ? ` to ${formatTime(lastDueMs, zone)}` : '');
   return row(
     [String(number)],
-    [due, hint(reason ?? ''), ...(run.warnings ?? []).map(warning)],
+    [due, ...notesOf(job, run), hint(reason ?? ''), ...(run.warnings ?? []).map(warning)],
     [badge(status)],
     [formatDuration(run)],
     actions,

@@ -3,6 +3,8 @@ import { createHash, X509Certificate } from 'node:crypto';
 import { readFile, stat } from 'node:fs/promises';
 import { isListed } from '../../domain/egress/rules.ts';
 import { UsageError, errorMessageOf } from '../../domain/errors.ts';
+import { domainOf, isDomain } from '../../domain/notifications/addresses.ts';
+import { formatOf, namedFormats, type WebhookFormat } from '../../domain/notifications/chat-formats.ts';
 import type { Settings } from '../../domain/settings.ts';
 import { attempt } from '../../util/attempt.ts';
 import { isRecord } from '../../util/json.ts';
@@ -10,17 +12,19 @@ import { isRecord } from '../../util/json.ts';
 export interface Webhook {
   readonly url: URL;
   readonly proxy: URL | undefined;
+  readonly format: WebhookFormat;
 }
 
 export interface Mailbox {
   readonly server: URL;
   readonly login: { readonly user: string; readonly pass: string } | undefined;
   readonly from: string;
+  readonly helo: string | undefined;
   readonly to: string;
 }
 
 export interface Destination {
-  /** Changes whenever the destination's settings do. */
+  /** Changes with the destination's settings, except for a webhook's format. Waiting messages store it. */
   readonly id: string;
   /** Safe to show and to log. */
   readonly label: string;
@@ -33,10 +37,13 @@ export interface NotifyConfig {
   readonly destinations: readonly Destination[];
   /** Jupyter's base URL as readers reach it, with a final slash. */
   readonly jupyterUrl: string | undefined;
+  /** Returns the mailbox for a job's reports, or why the operator does not allow it. */
+  readonly recipientOf: (address: string) => Destination | string;
 }
 
 export type SiteProxy = Partial<Pick<Settings, 'egressProxy' | 'egressNoProxy'>>;
 
+export const noReportDomains = 'the operator has not listed mail.report-domains in the file of notify';
 const maxDestinations = 20;
 const maxFileBytes = 1024 ** 2;
 
@@ -78,38 +85,68 @@ export async function parseNotifyConfig(text: string, site: SiteProxy = {}): Pro
   const proxy = optionalUrl('proxy');
   const ca = top.ca === undefined ? undefined : textOf(top.ca, 'ca');
   if (ca !== undefined && attempt(() => new X509Certificate(ca)) === null) refuse('ca must be the text of PEM certificates');
-  const webhooks = [top.webhook ?? []].flat().map((url) => webhookOf(urlOf(url, 'webhook', 'http'), proxy, site));
-  const destinations = [...webhooks, ...(top.mail === undefined ? [] : mailboxesOf(top.mail))].map((target, index) => ({
-    id: createHash('sha256').update(JSON.stringify(target)).digest('hex').slice(0, 12),
+  const webhooks = [top.webhook ?? []].flat().map((entry) => webhookOf(entry, proxy, site));
+  const mail = top.mail === undefined ? undefined : mailSettingsOf(top.mail);
+  // Each recipient is a destination, so that one full mailbox neither delays nor repeats the others' mail.
+  const mailboxes = mail?.recipients.map((to) => ({ ...mail.account, to })) ?? [];
+  const destinationOf = (target: Webhook | Mailbox, index = 0): Destination => ({
+    id: createHash('sha256')
+      .update(JSON.stringify({ ...target, format: undefined }))
+      .digest('hex')
+      .slice(0, 12),
     label: 'url' in target ? `webhook ${index + 1} at ${target.url.host}` : `mail to ${target.to}`,
     target,
     ca,
-  }));
+  });
+  function recipientOf(to: string): Destination | string {
+    if (mail === undefined || mail.reportDomains.length === 0) return noReportDomains;
+    if (mail.reportDomains.includes(domainOf(to))) return destinationOf({ ...mail.account, to });
+    return `the operator allows reports only to ${mail.reportDomains.join(', ')}`;
+  }
+  const destinations = [...webhooks, ...mailboxes].map(destinationOf);
   if (destinations.length === 0 || destinations.length > maxDestinations) refuse(`give 1 to ${maxDestinations} webhooks and recipients`);
   if (new Set(destinations.map(({ id }) => id)).size < destinations.length) refuse('a webhook or a recipient is listed twice');
   const jupyter = optionalUrl('jupyter-url');
-  return { destinations, jupyterUrl: jupyter && jupyter.origin + jupyter.pathname.replace(/(\/lab|\/)?$/, '/') };
+  return { destinations, recipientOf, jupyterUrl: jupyter && jupyter.origin + jupyter.pathname.replace(/(\/lab|\/)?$/, '/') };
 }
 
-function webhookOf(url: URL, ownProxy: URL | undefined, { egressProxy, egressNoProxy = [] }: SiteProxy): Webhook {
+function webhookOf(entry: unknown, ownProxy: URL | undefined, { egressProxy, egressNoProxy = [] }: SiteProxy): Webhook {
+  const given = fieldsOf(isRecord(entry) ? entry : { url: entry }, 'webhook', ['url', 'format']);
+  const url = urlOf(given.url, 'webhook', 'http');
+  const format = given.format === undefined ? formatOf(url) : namedFormats.find((name) => name === given.format);
+  if (format === undefined) refuse(`a webhook's format must be one of ${namedFormats.join(', ')}`);
   const host = hostOf(url);
   const port = Number(url.port || (url.protocol === 'https:' ? 443 : 80));
   const siteProxy = egressProxy === undefined || isLocalHost(host) ? undefined : new URL(egressProxy);
-  return { url, proxy: isListed({ host, port }, egressNoProxy) ? undefined : (ownProxy ?? siteProxy) };
+  return { url, format, proxy: isListed({ host, port }, egressNoProxy) ? undefined : (ownProxy ?? siteProxy) };
 }
 
-/** Makes each recipient a destination, so that one full mailbox neither delays nor repeats the others' mail. */
-function mailboxesOf(value: unknown): readonly Mailbox[] {
-  const mail = fieldsOf(value, 'mail', ['server', 'user', 'password', 'from', 'to']);
+function mailSettingsOf(value: unknown): { account: Omit<Mailbox, 'to'>; recipients: readonly string[]; reportDomains: readonly string[] } {
+  const mail = fieldsOf(value, 'mail', ['server', 'user', 'password', 'from', 'to', 'helo', 'report-domains']);
   const server = urlOf(mail.server, 'mail.server', 'smtp');
   if (!/^smtps?:\/\/[^@/?#]+\/?$/.test(server.href))
     refuse('mail.server takes only a host and a port; a login goes into user and password');
   const hasLogin = 'user' in mail || 'password' in mail;
   const login = hasLogin ? { user: textOf(mail.user, 'mail.user'), pass: textOf(mail.password, 'mail.password') } : undefined;
   const from = addressOf(mail.from, 'mail.from');
-  const recipients = textOf([mail.to].flat().join(), 'mail.to').split(',');
-  return recipients.map((to) => ({ server, login, from, to: addressOf(to.trim(), 'mail.to') }));
+  const helo = 'helo' in mail ? nameOf(mail.helo, 'mail.helo') : undefined;
+  const reportDomains = itemsOf(mail['report-domains']).map((domain) => nameOf(domain, 'mail.report-domains'));
+  const recipients = itemsOf(mail.to).map((to) => addressOf(to, 'mail.to'));
+  if (recipients.length + reportDomains.length === 0) refuse('mail.to needs a value');
+  return { account: { server, login, from, helo }, recipients, reportDomains };
 }
+
+/** Reads a YAML list, or a text with commas. */
+const itemsOf = (value: unknown): readonly string[] =>
+  [value]
+    .flat()
+    .join()
+    .trim()
+    .split(/\s*,\s*/)
+    .filter(Boolean);
+
+const nameOf = (value: unknown, key: string): string =>
+  typeof value === 'string' && isDomain(value) ? value.toLowerCase() : refuse(`${key} takes plain names, such as example.org`);
 
 function fieldsOf<const Key extends string>(value: unknown, name: string, keys: readonly Key[]): Partial<Record<Key, unknown>> {
   if (isRecord(value) && Object.keys(value).every((key) => keys.includes(key as Key))) return value as Partial<Record<Key, unknown>>;

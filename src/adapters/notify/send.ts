@@ -2,13 +2,19 @@
 import { once } from 'node:events';
 import { STATUS_CODES } from 'node:http';
 import { connect } from 'node:net';
+import { hostname } from 'node:os';
 import { unescape } from 'node:querystring';
+import { Readable } from 'node:stream';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { createSecureContext, getCACertificates, type SecureContext } from 'node:tls';
+import { domainToASCII } from 'node:url';
 import { createTransport } from 'nodemailer';
 import { Agent, ProxyAgent, request } from 'undici';
 import { errorMessageOf } from '../../domain/errors.ts';
+import { greetingOf } from '../../domain/notifications/addresses.ts';
+import { bodies } from '../../domain/notifications/chat-formats.ts';
 import type { SendFailure } from '../../domain/notifications/outbox.ts';
-import { mailOf, webhookBodyOf, type Letter } from '../../domain/notifications/render.ts';
+import { mailOf, type Letter } from '../../domain/notifications/render.ts';
 import { withTimeout } from '../../util/wait.ts';
 import { hostOf, isLocalHost, type Destination, type Mailbox, type Webhook } from './destinations.ts';
 
@@ -31,9 +37,13 @@ export async function send({ target, ca }: Destination, letter: Letter, timeoutM
     const outcome = await withTimeout(sending, timeoutMs);
     return outcome === 'sent' ? null : (outcome ?? { reason: `no answer within ${timeoutMs / 1000} s` });
   } catch (error) {
-    const { code, responseCode = 0 } = error as { code?: string; responseCode?: number };
+    const { code, command, responseCode = 0 } = error as { code?: string; command?: string; responseCode?: number };
     const reason = (errorMessageOf(error) || String(code)).replaceAll(/\p{Cc}+/gu, ' ').slice(0, 300);
-    return { reason, isRejected: code === 'EMESSAGE' && responseCode >= 500 };
+    return {
+      reason,
+      isRejected: code === 'EMESSAGE' && responseCode >= 500,
+      isAddressRejected: command === 'RCPT TO' && responseCode >= 500,
+    };
   } finally {
     ended.abort();
   }
@@ -41,7 +51,7 @@ export async function send({ target, ca }: Destination, letter: Letter, timeoutM
 
 /** Posts the JSON. A redirect is a failure, because only the operator chooses destinations. */
 async function post(
-  { url, proxy }: Webhook,
+  { url, proxy, format }: Webhook,
   letter: Letter,
   secureContext: SecureContext,
   signal: AbortSignal,
@@ -50,7 +60,10 @@ async function post(
   const dispatcher = proxy ? new ProxyAgent({ uri: proxy.href, requestTls: tls, proxyTls: tls }) : new Agent({ connect: tls });
   signal.addEventListener('abort', () => void dispatcher.destroy());
   const login = unescape(`${url.username}:${url.password}`);
-  const { statusCode, headers, body } = await request(url.origin + url.pathname + url.search, {
+  const address = new URL(url.origin + url.pathname + url.search);
+  // Otherwise Discord reports a success before it has saved the message.
+  if (format === 'discord') address.searchParams.set('wait', 'true');
+  const { statusCode, headers, body } = await request(address, {
     dispatcher,
     method: 'POST',
     headers: {
@@ -59,7 +72,7 @@ async function post(
       'idempotency-key': letter.id,
       ...(login !== ':' && { authorization: `Basic ${Buffer.from(login).toString('base64')}` }),
     },
-    body: JSON.stringify(webhookBodyOf(letter)),
+    body: JSON.stringify(bodies[format](letter)),
   });
   // The body is not shown, because an error page may repeat the URL.
   body.on('error', () => undefined).destroy();
@@ -73,8 +86,14 @@ async function post(
   };
 }
 
+/** Yields small chunks, because encoding a whole report at once would delay the renewal of the daemon lease. */
+async function* decode(base64: string): AsyncGenerator<Buffer> {
+  const step = 2 ** 16;
+  for (let start = 0; start < base64.length; start += step) yield await nextTurn(Buffer.from(base64.slice(start, start + step), 'base64'));
+}
+
 async function mail(
-  { server, login, from, to }: Mailbox,
+  { server, login, from, helo, to }: Mailbox,
   letter: Letter,
   secureContext: SecureContext,
   signal: AbortSignal,
@@ -89,8 +108,13 @@ async function mail(
   await once(connection, 'connect');
   // Where plain text is allowed, refusing a relay's certificate would protect nothing.
   const tls = { secureContext, rejectUnauthorized: !isLocal && (secure || login !== undefined) };
-  await createTransport({ connection, host, port, secure, tls, ...(login && { auth: login, requireTLS: !isLocal }) }).sendMail({
+  const name = domainToASCII(helo ?? greetingOf(hostname(), from));
+  const { attachment: file } = letter;
+  await createTransport({ name, connection, host, port, secure, tls, ...(login && { auth: login, requireTLS: !isLocal }) }).sendMail({
     ...mailOf(letter),
+    attachments: file && [
+      { filename: file.filename, contentType: 'text/html; charset=utf-8', content: Readable.from(decode(file.base64)) },
+    ],
     from: { name: 'Regent', address: from },
     to,
     date: new Date(letter.time),

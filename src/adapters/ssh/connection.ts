@@ -225,10 +225,9 @@ function askOn(
         stream.setEncoding('utf8').on('data', (text: string) => {
           reply += text;
           if (reply.length > maxLength) return void stream.destroy();
-          const end = reply.indexOf('\n');
-          if (end < 0) return;
+          if (!text.includes('\n')) return;
           // Resolve without waiting for the channel to close, which takes several round trips.
-          settle(() => resolve(reply.slice(0, end)));
+          settle(() => resolve(reply.slice(0, reply.indexOf('\n'))));
           stream.destroy();
         });
         stream.on('error', () => undefined);

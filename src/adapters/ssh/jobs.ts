@@ -14,6 +14,9 @@ import type { ConnectionPool } from './pool.ts';
 
 const socket = '/run/regent/kernels/jobs';
 const maxReplyLength = 1024 * 1024;
+/** Encoded, such a report fits the default limit of Postfix, which is the lowest of the common ones. */
+const maxMailedBytes = 7 * 2 ** 20;
+const reportTimeoutMs = 30_000;
 const pollTimeoutMs = 5_000;
 /** No other run starts meanwhile. */
 const startTimeoutMs = 2_000;
@@ -38,7 +41,8 @@ export const lineOf = (text: string): string =>
 export function jobCommands(pool: ConnectionPool): { askJobs: AskJobs } {
   return {
     async askJobs(node, call, signal) {
-      const line = await (await pool.connection(node, signal)).ask(socket, JSON.stringify(call), signal, maxReplyLength);
+      const maxLength = call.op === 'report' ? 2 * maxMailedBytes : maxReplyLength;
+      const line = await (await pool.connection(node, signal)).ask(socket, JSON.stringify(call), signal, maxLength);
       if (line === null)
         throw new RegentError('REGENT_OLDER_CONTAINERS', `the job service in ${node.taskId} does not listen`, {
           next: 'If the image is of an earlier release, run `./regent upgrade`.',
@@ -86,6 +90,21 @@ export function createJobStore(ask: AskJobs, secrets: Pick<ClusterStore, 'secret
       return { reports: new Map(reports), freeBytes: typeof freeBytes === 'number' ? freeBytes : null };
     },
   };
+}
+
+export type MailedReport = { readonly base64: string } | { readonly absence: string };
+
+/** Reads a run's report without code and parameters, from the first container that has it. One of 0.6.0 ignores the request. */
+export async function readReport(ask: AskJobs, nodes: readonly Node[], result: string, url: string): Promise<MailedReport> {
+  let failure: unknown = nodes.length === 0 ? new RegentError('REGENT_NOT_NOW', 'no container can read the report') : null;
+  for (const node of nodes) {
+    const reply = ask(node, { op: 'report', result, url, maxBytes: maxMailedBytes }, AbortSignal.timeout(reportTimeoutMs));
+    const { base64, isTooLarge } = fieldsOf(await reply.catch((error: unknown) => void (failure = error)));
+    if (typeof base64 === 'string') return { base64 };
+    if (isTooLarge === true) return { absence: `it is larger than ${maxMailedBytes / 2 ** 20} MiB` };
+  }
+  if (failure !== null) throw failure;
+  return { absence: 'the run has left no file to attach' };
 }
 
 async function readLedger(readPage: (offset: number) => Promise<unknown>): Promise<Ledger> {

@@ -19,6 +19,12 @@ const run = s.object<JobRun>({
   result: s.nullable(s.string("The executed notebook, relative to Jupyter's root")),
   isCancelling: s.boolean(),
   requestId: s.nullable(s.string()),
+  retryOf: s.optional(s.integer("The number of the previous attempt's run, in a job with failureRetries")),
+  failedAttempts: s.optional(s.integer('How many of the earlier attempts failed. The others were lost')),
+  notBeforeMs: s.optional(s.integer("The end of a retry's delay")),
+  isAdHoc: s.optional(s.described(s.oneOf(true), "The run affects neither the job's health nor its current report")),
+  parameters: s.optional(s.described(s.record(s.string()), "Of a recent ad hoc run, instead of the job's")),
+  unsentTo: s.optional(s.described(s.array(s.string()), 'The recipients who still wait for the report')),
 });
 
 const options = {
@@ -30,6 +36,11 @@ const options = {
   retries: s.integer('Further attempts after a lost run'),
   overlap: s.oneOf(...overlapPolicies),
   keep: s.integer('The number of results to keep'),
+};
+const delivery = {
+  failureRetries: s.optional(s.integer('Further attempts after a failed run. Default: 0')),
+  retryDelayMs: s.optional(s.integer('The wait after a failed attempt. Default: 5 minutes')),
+  mailTo: s.optional(s.described(s.array(s.string()), "The recipients of each successful run's report")),
 };
 const notebook = s.string("Relative to Jupyter's root");
 const schedule = s.nullable(s.string('Five cron fields, or a name such as @daily'));
@@ -56,6 +67,7 @@ export interface DescribedJob extends Job {
 
 const job = s.object<DescribedJob>({
   ...options,
+  ...delivery,
   id: s.string(),
   notebook,
   schedule,
@@ -82,7 +94,9 @@ const settings = {
   retries: s.optional(options.retries),
   overlap: s.optional(options.overlap),
   keep: s.optional(options.keep),
+  ...delivery,
 };
+const parameterChanges = s.optional(s.record(s.nullable(s.string('null removes the parameter'))));
 const saved = s.object({ job, nextTimesMs, warnings });
 
 export const jobsStatus = s.object<JobsStatus>({
@@ -133,7 +147,7 @@ export const jobRoutes = {
       ...named,
       ...settings,
       notebook: s.optional(notebook),
-      parameters: s.optional(s.record(s.nullable(s.string('null removes the parameter')))),
+      parameters: parameterChanges,
     }),
     response: saved,
   }),
@@ -165,7 +179,16 @@ export const jobRoutes = {
     request: s.object({ ...named, run: s.optional(s.integer('Default: the latest that started')), offset: s.optional(s.integer()) }),
     response: s.object({ run, text: s.string(), offset: s.integer('Of the next page') }),
   }),
-  run: route({ ...change('run', 'Queue a run now'), request: s.object({ ...named, requestId }), response: s.object({ run }) }),
+  run: route({
+    ...change('run', 'Queue a run now. With parameters or a due time, it is ad hoc'),
+    request: s.object({
+      ...named,
+      requestId,
+      parameters: parameterChanges,
+      due: s.optional(s.string("A past date or time in ISO 8601, by default in the job's zone")),
+    }),
+    response: s.object({ run, warnings: s.optional(warnings) }),
+  }),
   cancel: route({ ...change('cancel', 'Cancel runs'), request: s.object({ ...named, run: s.optional(s.integer('Default: all')) }) }),
   pause: route(change('pause', 'Skip due times until the job is resumed')),
   resume: route(change('resume', 'Follow the schedule again')),

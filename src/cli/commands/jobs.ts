@@ -7,15 +7,16 @@ import type { Infer } from '../../api/schema.ts';
 import type { Options } from '../../config/options.ts';
 import { RegentError, UsageError, errorMessageOf } from '../../domain/errors.ts';
 import { isFailure } from '../../domain/jobs/health.ts';
-import { formatInstant, isActive, jobLimits, type Job, type JobRun } from '../../domain/jobs/job.ts';
+import { defaultRetryDelayMs, formatInstant, isActive, jobLimits, type Job, type JobRun } from '../../domain/jobs/job.ts';
 import { durationMs } from '../../domain/settings/units.ts';
 import { periodAt } from '../../domain/time-zone.ts';
 import { findCluster } from '../../targets/find-target.ts';
 import { printResult, table, verbatim, warn, type Output } from '../../util/output.ts';
 import { integerOption } from '../integer-option.ts';
 
-type TextOption = 'notebook' | 'timezone' | 'as' | 'timeout' | 'deadline' | 'retries' | 'keep';
-type JobOptions = Options & Partial<Record<TextOption, string> & { schedule: string | false; overlap: Job['overlap'] }>;
+type TextOption = 'notebook' | 'timezone' | 'as' | 'timeout' | 'deadline' | 'retries' | 'keep' | 'failureRetries' | 'retryDelay' | 'due';
+type JobOptions = Options &
+  Partial<Record<TextOption, string> & { schedule: string | false; overlap: Job['overlap']; mailTo: readonly string[] | false }>;
 type Command = (options: JobOptions, output: Output, args: readonly string[]) => Promise<number>;
 
 /** Adding a job starts a process in a container. */
@@ -72,7 +73,7 @@ const nextOf = (job: Job): string => (job.isPaused ? 'paused' : job.nextMs === n
 
 /** Returns the settings that the command line gives. */
 function settingsOf(options: JobOptions) {
-  const { schedule, timezone, as: name, timeout, deadline, retries, overlap, keep } = options;
+  const { schedule, timezone, as: name, timeout, deadline, retries, failureRetries, retryDelay, mailTo, overlap, keep } = options;
   return {
     parameters: parseParameters((options['param'] ?? []) as readonly string[]),
     ...(overlap !== undefined && { overlap }),
@@ -82,6 +83,9 @@ function settingsOf(options: JobOptions) {
     ...(timeout !== undefined && { timeoutMs: parseDuration('timeout', timeout) }),
     ...(deadline !== undefined && { deadlineMs: parseDuration('deadline', deadline) }),
     ...(retries !== undefined && { retries: integerOption('retries', retries, 0, jobLimits.retries) }),
+    ...(failureRetries !== undefined && { failureRetries: integerOption('failure-retries', failureRetries, 0, jobLimits.retries) }),
+    ...(retryDelay !== undefined && { retryDelayMs: parseDuration('retry-delay', retryDelay) }),
+    ...(mailTo !== undefined && { mailTo: (mailTo || []).flatMap((each) => each.trim().split(/\s*[,;]\s*/)) }),
     ...(keep !== undefined && { keep: integerOption('keep', keep, 1, jobLimits.keep) }),
   };
 }
@@ -99,13 +103,17 @@ export const add: Command = async (options, output, [notebook = '']) => {
   return 0;
 };
 
-export const edit: Command = async (options, output, [job = '']) => {
-  const settings = settingsOf(options);
+function parameterChangesOf(options: JobOptions): Record<string, string | null> {
+  const { parameters } = settingsOf(options);
   const unset = (options['unsetParam'] ?? []) as readonly string[];
-  const conflict = unset.find((name) => Object.hasOwn(settings.parameters, name));
+  const conflict = unset.find((name) => Object.hasOwn(parameters, name));
   if (conflict !== undefined) throw new UsageError(`"${conflict}" is given to both --param and --unset-param`);
-  const parameters = { ...settings.parameters, ...Object.fromEntries(unset.map((name) => [name, null])) };
-  const request = { ...settings, job, parameters, ...(options.notebook !== undefined && { notebook: options.notebook }) };
+  return { ...parameters, ...Object.fromEntries(unset.map((name) => [name, null])) };
+}
+
+export const edit: Command = async (options, output, [job = '']) => {
+  const parameters = parameterChangesOf(options);
+  const request = { ...settingsOf(options), job, parameters, ...(options.notebook !== undefined && { notebook: options.notebook }) };
   printSaved(output, 'Saved', await (await connect(options)).call(jobRoutes.edit, request, { timeoutMs: requestTimeoutMs }));
   return 0;
 };
@@ -127,7 +135,19 @@ export const list: Command = async (options, output) => {
   return 0;
 };
 
+function notesOf(job: Job, each: JobRun): string {
+  const { status, dueMs, lastDueMs, notBeforeMs, isAdHoc, parameters = {}, unsentTo } = each;
+  const notes = [
+    `${remarksOf(each)}${lastDueMs > dueMs ? `, through ${timeIn(job, lastDueMs)}` : ''}`,
+    status === 'queued' && notBeforeMs !== undefined && `starts at ${timeIn(job, notBeforeMs)}`,
+    isAdHoc && ['ad hoc', ...Object.entries(parameters).map(([name, value]) => `${name}=${JSON.stringify(value)}`)].join(', '),
+    unsentTo && `not yet mailed to ${unsentTo.join(', ')}`,
+  ];
+  return notes.filter(Boolean).join('; ');
+}
+
 function jobText(job: DescribedJob): string {
+  const { failureRetries = 0, retryDelayMs = defaultRetryDelayMs, mailTo = [] } = job;
   const settings = table([
     ['Notebook', job.notebook],
     ['Schedule', job.schedule === null ? job.description : `${job.schedule}: ${job.description}`],
@@ -138,16 +158,18 @@ function jobText(job: DescribedJob): string {
       'Limits',
       `timeout ${formatDuration(job.timeoutMs)}, deadline ${formatDuration(job.deadlineMs)}, retries ${job.retries}, keep ${job.keep}`,
     ],
+    ...(failureRetries === 0 ? [] : [['On failure', `retries ${failureRetries}, delay ${formatDuration(retryDelayMs)}`]]),
     ['Overlap', job.overlap],
+    ...(mailTo.length === 0 ? [] : [['Mail to', mailTo.join(', ')]]),
     ...(job.owner === null ? [] : [['Owner', job.owner]]),
   ]);
-  const rows = job.runs.map(({ number, status, attempt, dueMs, lastDueMs, startedMs, endedMs, result, ...remarks }) => [
-    String(number),
-    timeIn(job, dueMs),
-    attempt === 1 ? status : `${status} (attempt ${attempt})`,
-    startedMs === null || endedMs === null ? '-' : `${Math.round((endedMs - startedMs) / 1000)} s`,
-    result ?? '-',
-    `${remarksOf(remarks)}${lastDueMs > dueMs ? `, through ${timeIn(job, lastDueMs)}` : ''}`,
+  const rows = job.runs.map((each) => [
+    String(each.number),
+    timeIn(job, each.dueMs),
+    each.attempt === 1 ? each.status : `${each.status} (attempt ${each.attempt})`,
+    each.startedMs === null || each.endedMs === null ? '-' : `${Math.round((each.endedMs - each.startedMs) / 1000)} s`,
+    each.result ?? '-',
+    notesOf(job, each),
   ]);
   return `${settings}\n\n${rows.length === 0 ? 'No runs.' : table([['RUN', 'DUE', 'STATUS', 'TOOK', 'RESULT', 'REASON'], ...rows])}`;
 }
@@ -200,8 +222,11 @@ export const logs: Command = async (options, output, [job = '', number]) => {
 };
 
 export const run: Command = async (options, output, [job = '']) => {
+  const parameters = parameterChangesOf(options);
+  const adHoc = { ...(Object.keys(parameters).length > 0 && { parameters }), ...(options.due !== undefined && { due: options.due }) };
   const api = await connect(options);
-  const queued = await api.call(jobRoutes.run, { job, requestId: randomUUID() });
+  const queued = await api.call(jobRoutes.run, { job, requestId: randomUUID(), ...adHoc }, { timeoutMs: requestTimeoutMs });
+  for (const warning of queued.warnings ?? []) warn(output, warning);
   if (options['wait'] !== true) {
     printResult(verbatim(output), queued, `Run ${queued.run.number} of "${job}" is ${queued.run.status}.`);
     return 0;
@@ -210,14 +235,15 @@ export const run: Command = async (options, output, [job = '']) => {
   for (let { number } = queued.run; ;) {
     const log = await printLog(api, output, { job, run: number }, true);
     const { requestId, attempt, status, result } = log.run;
-    const runs = status === 'lost' ? (await api.call(jobRoutes.show, { job })).job.runs : [];
+    const runs = isFailure(log.run) ? (await api.call(jobRoutes.show, { job })).job.runs : [];
     const retry = runs.find((each) => each.requestId === requestId && each.attempt > attempt);
     if (retry === undefined) {
       const links = result === null ? [] : [`Result: ${result}`, ...(reportUrl === undefined ? [] : [`Report: ${reportUrl}/${number}`])];
       printResult(verbatim(output), log, [`"${job}" ${describeRun(log.run)}`, ...links].join('\n'));
       return status === 'succeeded' ? 0 : 1;
     }
-    warn(output, `${describeRun(log.run)}; run ${retry.number} retries it`);
+    const when = retry.notBeforeMs === undefined ? '' : ` at ${formatInstant(retry.notBeforeMs)}`;
+    warn(output, `${describeRun(log.run)}; run ${retry.number} retries it${when}`);
     number = retry.number;
   }
 };

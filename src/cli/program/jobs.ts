@@ -22,7 +22,7 @@ export function addJobCommands(program: Command, act: Act): void {
       .addHelpText('after', `\nExample:\n  ./regent jobs ${action} ${example}`)
       .action(act(async () => (await import('../commands/jobs.ts'))[action]));
   };
-  const collect = (value: string, before: readonly string[] = []): readonly string[] => [...before, value];
+  const collect = (value: string, before?: readonly string[] | false): readonly string[] => [...(before || []), value];
 
   define('add <notebook>', 'schedule a notebook', 'report.ipynb --schedule "0 6 * * 1-5" --param region=north')
     .option('--schedule <CRON>', 'five fields, or @daily and the like (default: on request only)')
@@ -32,6 +32,9 @@ export function addJobCommands(program: Command, act: Act): void {
     .option('--timeout <DURATION>', 'stop a run after this long (default: 12h)')
     .option('--deadline <DURATION>', 'start a run at most this late (default: 1h)')
     .option('--retries <N>', 'further attempts after a lost run (default: 0)')
+    .option('--failure-retries <N>', 'further attempts after a failed run (default: 0)')
+    .option('--retry-delay <DURATION>', 'wait this long after a failed attempt (default: 5m)')
+    .option('--mail-to <ADDRESS>', 'mail the report after each success; repeatable', collect)
     .addOption(new Option('--overlap <POLICY>', 'if the last run has not ended').choices(overlapPolicies).default(jobDefaults.overlap))
     .option('--keep <N>', `results to keep (default: ${jobDefaults.keep})`);
   define('edit <job>', 'change the given settings; its runs stay', 'report --schedule "30 7 * * 1-5" --param days=30')
@@ -45,11 +48,19 @@ export function addJobCommands(program: Command, act: Act): void {
     .option('--timeout <DURATION>', 'stop a run after this long')
     .option('--deadline <DURATION>', 'start a run at most this late')
     .option('--retries <N>', 'further attempts after a lost run')
+    .option('--failure-retries <N>', 'further attempts after a failed run')
+    .option('--retry-delay <DURATION>', 'wait this long after a failed attempt')
+    .option('--mail-to <ADDRESS>', "replace the report's recipients; repeatable", collect)
+    .option('--no-mail-to', 'stop mailing the report')
     .addOption(new Option('--overlap <POLICY>', 'if the last run has not ended').choices(overlapPolicies))
     .option('--keep <N>', 'results to keep; older ones are deleted at once');
   define('list', 'list the jobs', '--json');
   define('show <job>', "list a job's settings and runs", 'report');
-  define('run <job>', 'run a job now', 'report --wait').option('--wait', 'print its output, and exit with 1 unless it succeeds');
+  define('run <job>', 'run a job now', 'report --wait')
+    .option('--wait', 'print its output, and exit with 1 unless it succeeds')
+    .option('--param <NAME=VALUE>', 'set a parameter for this run only; repeatable', collect)
+    .option('--unset-param <NAME>', "use the notebook's default in this run; repeatable", collect)
+    .option('--due <DATE>', "run it for a past date or time, in the job's zone");
   define('logs <job> [run]', "print a run's output (default: the latest)", 'report 12');
   define('cancel <job> [run]', 'stop a run (default: all)', 'report');
   define('pause <job>', 'skip its due times', 'report');

@@ -24,12 +24,13 @@ const fetchRetryMs = 2_000;
 type Perform = (action: keyof JobActions, input: unknown) => Promise<unknown>;
 
 export const jobs: Feature = (daemon) => {
-  const { actor, api, scheduler, shell, settings } = daemon;
-  const nodes = (): readonly Node[] => (actor.getSnapshot().context.roster?.hosts ?? []).toSorted((a, b) => +b.accepts - +a.accepts);
+  const { api, scheduler, shell, settings } = daemon;
+  const nodes = (): readonly Node[] => scheduler.nodes;
   const perform: Perform = async (action, input) => {
     // A daemon whose jobs are never used does not load this code.
     const { createJobActions } = await import('../jobs/actions.ts');
-    const cluster = { timezone: settings.timezone ?? 'UTC', notebookDir: settings.notebookDir, url: daemon.status().url };
+    const { timezone = 'UTC', notebookDir, notify } = settings;
+    const cluster = { timezone, notebookDir, notify, url: daemon.status().url };
     return createJobActions(scheduler, (...call) => shell.askJobs(...call), nodes, cluster)[action](input as never);
   };
   for (const [action, route] of Object.entries(jobRoutes))

@@ -1,4 +1,5 @@
 /** Runs the notifications on the active daemon, also while the cluster is paused. An invalid file never keeps the daemon from starting. */
+import { readReport } from '../../adapters/ssh/jobs.ts';
 import { testNotifications } from '../../api/routes/notifications.ts';
 import { UsageError } from '../../domain/errors.ts';
 import type { Feature } from '../context.ts';
@@ -7,7 +8,7 @@ import { watchCluster, type SurveyHosts } from '../notifications/watch.ts';
 
 export function notifications(survey?: SurveyHosts): Feature {
   return async (daemon) => {
-    const { settings, api, store, userSecrets, emit, log } = daemon;
+    const { settings, api, store, scheduler, shell, userSecrets, emit, log } = daemon;
     if (settings.notify === undefined) {
       const next = 'Start the cluster with the setting notify, which docs/operations/notifications.md describes.';
       return api.handle(testNotifications, () => Promise.reject(new UsageError('notifications are not configured', { next })));
@@ -18,6 +19,7 @@ export function notifications(survey?: SurveyHosts): Feature {
       site: settings,
       store,
       emit,
+      jobs: { scheduler, readReport: (result, url) => readReport((...call) => shell.askJobs(...call), scheduler.nodes, result, url) },
       find: watchCluster(daemon, survey),
       sender: () => ({
         cluster: settings.name,

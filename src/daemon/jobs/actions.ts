@@ -8,11 +8,11 @@ import { isFailing, latestOf, reportPathOf } from '../../domain/jobs/health.ts';
 import { currentRules, definitionRules, idRule, isActive, jobDefaults, validated } from '../../domain/jobs/job.ts';
 import type { Job, JobDefinition } from '../../domain/jobs/job.ts';
 import type { Ledger } from '../../domain/jobs/ledger.ts';
-import { refuse, withChanges } from '../../domain/jobs/requests.ts';
+import { refuse, withChanges, type JobChanges } from '../../domain/jobs/requests.ts';
 import { describeSchedule } from '../../domain/jobs/schedule-words.ts';
 import { needsBothDays, nextDueMs, type Schedule } from '../../domain/jobs/schedule.ts';
 import type { Node } from '../../ports/node-shell.ts';
-import { defaultNameOf, notebookOf, scheduleOf } from './definition.ts';
+import { defaultNameOf, notebookOf, pastDueMs, recipientsOf, scheduleOf } from './definition.ts';
 import type { Scheduler } from './scheduler.ts';
 
 type Routes = typeof jobRoutes;
@@ -23,6 +23,7 @@ export type JobActions = {
 interface ClusterFacts {
   readonly timezone: string;
   readonly notebookDir: string | undefined;
+  readonly notify?: string | undefined;
   /** Jupyter's. */
   readonly url: string | undefined;
 }
@@ -53,6 +54,11 @@ function scheduleDifferences(job: Job): readonly string[] {
   if (needsBothDays(job) === needsBothDays(current)) return [];
   const [before, after] = [job, current].map(describeSchedule);
   return before === after ? [] : [`"${job.schedule}" means "${before}" by the rules of 0.5.0, but "${after}" by the current ones`];
+}
+
+function requireRemovable(job: Job, changes: JobChanges['parameters'] = {}): void {
+  const absent = Object.entries(changes).find(([key, text]) => text === null && !Object.hasOwn(job.parameters, key));
+  if (absent !== undefined) throw new UsageError(`"${job.name}" has no parameter "${lineOf(absent[0])}"`);
 }
 
 function timesFrom(schedule: Schedule, fromMs: number | null): readonly number[] {
@@ -121,9 +127,10 @@ export function createJobActions(scheduler: Scheduler, askJobs: AskJobs, nodes: 
     async add(input) {
       const id = idOf(input.requestId);
       const notebook = await notebookOf(input.notebook, cluster.notebookDir);
+      const mailTo = input.mailTo && (await recipientsOf(input.mailTo, [], cluster.notify));
       const given = { ...jobDefaults, name: defaultNameOf(notebook), timezone: cluster.timezone, parameters: {}, owner: null, ...input };
       const definition = validated<JobDefinition>(
-        { ...given, notebook, ...scheduleOf(given), failsOnErrorOutput: true },
+        { ...given, notebook, mailTo, ...scheduleOf(given), failsOnErrorOutput: true },
         definitionRules,
         refuse,
       );
@@ -136,12 +143,12 @@ export function createJobActions(scheduler: Scheduler, askJobs: AskJobs, nodes: 
 
     async edit({ job: name, ...input }) {
       const before = await find(name);
-      const absent = Object.entries(input.parameters ?? {}).find(([key, text]) => text === null && !Object.hasOwn(before.parameters, key));
-      if (absent !== undefined) throw new UsageError(`"${name}" has no parameter "${lineOf(absent[0])}"`);
+      requireRemovable(before, input.parameters);
       const { schedule, timezone } = scheduleOf({ ...before, ...input });
       const changes = {
         ...input,
         ...(input.schedule !== undefined && { schedule }),
+        ...(input.mailTo && { mailTo: await recipientsOf(input.mailTo, before.mailTo ?? [], cluster.notify) }),
         ...(input.timezone !== undefined && { timezone }),
         ...(input.notebook !== undefined && { notebook: await notebookOf(input.notebook, cluster.notebookDir) }),
       };
@@ -179,12 +186,20 @@ export function createJobActions(scheduler: Scheduler, askJobs: AskJobs, nodes: 
       return { warnings: [...warnings, ...(job.rulesVersion === undefined ? differences.map(untilEdited) : [])] };
     },
 
-    async run({ job, requestId }) {
+    async run({ job: name, requestId, parameters, due }) {
       const id = idOf(requestId);
-      const { runs } = jobIn(await scheduler.submit({ kind: 'run', id, jobId: (await find(job)).id }), job);
+      const job = await find(name);
+      requireRemovable(job, parameters);
+      const adHoc = {
+        ...(due !== undefined && { dueMs: pastDueMs(due, job, Date.now()) }),
+        ...(parameters && { parameters: withChanges(job, { parameters }).parameters }),
+      };
+      const warnings = parameters && (await check({ ...job, ...adHoc })).warnings;
+      const definition = Object.keys(adHoc).length > 0 ? adHoc : undefined;
+      const { runs } = jobIn(await scheduler.submit({ kind: 'run', id, jobId: job.id, definition }), name);
       const run = runs.find((each) => each.requestId === id);
       if (run === undefined) throw new RegentError('REGENT_NOT_DONE', 'the run has already expired');
-      return { run };
+      return { run, ...(warnings && { warnings }) };
     },
 
     async cancel({ job: name, run: number }) {

@@ -5,6 +5,7 @@ import { RegentError } from '../../domain/errors.ts';
 import type { Ledger } from '../../domain/jobs/ledger.ts';
 import type { JobCommand, JobRequest } from '../../domain/jobs/requests.ts';
 import type { jobsMachine } from '../../machines/jobs.machine.ts';
+import type { Node } from '../../ports/node-shell.ts';
 import type { ClusterActor } from '../cluster-logic.ts';
 
 type JobsActor = ActorRefFrom<typeof jobsMachine>;
@@ -33,6 +34,11 @@ export class Scheduler {
 
   get context(): SnapshotFrom<typeof jobsMachine>['context'] | undefined {
     return this.#actor?.getSnapshot().context;
+  }
+
+  /** The containers to ask about jobs, best first. */
+  get nodes(): readonly Node[] {
+    return (this.#cluster.getSnapshot().context.roster?.hosts ?? []).toSorted((a, b) => +b.accepts - +a.accepts);
   }
 
   /** The latest ledger that this daemon has seen, also during a pause. */

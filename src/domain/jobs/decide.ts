@@ -11,8 +11,10 @@ import type { ReachableNode } from '../mesos/observations.ts';
 import { formatInstant, isActive, isProblem, jobLimits, pathRule, type Job, type JobRun } from './job.ts';
 import { Ledger } from './ledger.ts';
 import { applyRequest, type JobRequest } from './requests.ts';
-import { compacted, mapRuns, throughMsOf, withRun } from './runs.ts';
+import { isDelayed, nextAttempt } from './retries.ts';
+import { compacted, mapRuns, throughMsOf, withRun, type NewRun } from './runs.ts';
 import { lastDueMs, nextDueMs } from './schedule.ts';
+import { droppedReports, withUnsent } from './unsent-reports.ts';
 
 /** A container's word on a run. `void` means that it has not started, and no longer can. */
 export type RunReport =
@@ -99,7 +101,12 @@ export function decide(before: Ledger, observation: Observation, requests: reado
     ...(before.isRestored ? [createEvent('job.restored', { jobs: before.size })] : []),
     ...[...changed].flatMap((job) => problemsOf(job, earlier.get(job.id))),
   ];
-  const after = placed.map((job) => (changed.has(job) ? compacted(job) : job));
+  const after = placed.map((job) => {
+    if (!changed.has(job)) return job;
+    const kept = compacted(job);
+    events.push(...droppedReports(job, kept));
+    return kept;
+  });
   return { ledger: new Ledger({ head: head + 1, renames: renames.map(({ id }) => id) }, after), writer, starts, answers, events };
 }
 
@@ -110,7 +117,8 @@ export function decide(before: Ledger, observation: Observation, requests: reado
 function restored(job: Job, throughMs: number): Job {
   const unknown = { status: 'unknown', reason: 'the jobs were restored from an earlier copy', endedMs: throughMs } as const;
   const ended = mapRuns(job, (run) => (isActive(run) ? unknown : null));
-  const paused = { ...ended, isPaused: true, throughMs: Math.max(throughMs, job.throughMs ?? 0) };
+  const runs = ended.runs.map((run) => withUnsent(run, () => false, `the report may not have been mailed: ${unknown.reason}`));
+  const paused = { ...ended, runs, isPaused: true, throughMs: Math.max(throughMs, job.throughMs ?? 0) };
   if (job.nextMs === null || job.nextMs > throughMs) return paused;
   return { ...withRun(paused, { ...unknown, dueMs: job.nextMs, lastDueMs: throughMs }), nextMs: throughMs + 1 };
 }
@@ -121,23 +129,22 @@ function renamed(job: Job, { from, to }: Rename): Job {
 }
 
 function withReports(job: Job, { reports, nowMs }: Observation): Job {
-  const retries: JobRun[] = [];
+  const retries: (NewRun | null)[] = [];
   const updated = mapRuns(job, (run) => {
     const report = run.status === 'running' ? reports.get(run.key ?? '') : undefined;
     if (report === undefined || report.status === 'running') return null;
     if ('endedMs' in report) {
       const { hasResult, ...outcome } = report;
-      return { ...outcome, result: hasResult ? run.result : null };
+      if (outcome.status === 'failed') retries.push(nextAttempt(job, run, 'failed', nowMs));
+      const unsentTo = outcome.status === 'succeeded' && !run.isAdHoc ? (job.mailTo ?? []) : [];
+      return { ...outcome, result: hasResult ? run.result : null, ...(unsentTo.length > 0 && { unsentTo }) };
     }
     if (run.isCancelling) return { status: 'cancelled', reason: 'it was cancelled', endedMs: nowMs };
     if (report.status === 'void') return { status: 'queued', startedMs: null, taskId: null, key: null, result: null };
-    if (run.attempt <= job.retries) retries.push(run);
+    retries.push(nextAttempt(job, run, 'lost', nowMs));
     return { status: 'lost', reason: 'its container or its kernel supervisor died', endedMs: nowMs };
   });
-  return retries.reduce(
-    (each, { trigger, dueMs, attempt, requestId }) => withRun(each, { status: 'queued', trigger, dueMs, attempt: attempt + 1, requestId }),
-    updated,
-  );
+  return retries.filter((retry) => retry !== null).reduce(withRun, updated);
 }
 
 const isAwaitingFirstStart = ({ status, trigger, attempt }: JobRun): boolean =>
@@ -162,27 +169,45 @@ function withDueRuns(job: Job, nowMs: number): Job {
   const dueMs = lastDueMs(job, nextMs, nowMs);
   const advanced = { ...job, nextMs: nextDueMs(job, nowMs) };
   if (job.isPaused) return withRun(advanced, { ...pausedRun, dueMs: nextMs, lastDueMs: dueMs, endedMs: nowMs });
-  const superseded = mapRuns(advanced, (run) => (isAwaitingFirstStart(run) ? { ...unplacedRun, endedMs: nowMs } : null));
+  const passedOver = blockedUntilMs(job) >= nextMs ? overlappingRun : unplacedRun;
+  const superseded = mapRuns(advanced, (run) => (isAwaitingFirstStart(run) ? { ...passedOver, endedMs: nowMs } : null));
   const missed = { status: 'missed', reason: 'the cluster was stopped, paused or unavailable', endedMs: nowMs } as const;
   const recorded = dueMs > nextMs ? withRun(superseded, { ...missed, dueMs: nextMs, lastDueMs: lastDueMs(job, nextMs, dueMs - 1) }) : null;
   return withRun(recorded ?? superseded, nowMs > dueMs + job.deadlineMs ? { ...missed, dueMs } : { status: 'queued', dueMs });
 }
 
 const pausedRun = { status: 'skipped', reason: 'the job was paused' } as const;
+const overlappingRun = { status: 'skipped', reason: 'the previous run had not ended' } as const;
 const unplacedRun = { status: 'missed', reason: 'no container could take it in time' } as const;
 
-/** Ends the scheduled runs that must no longer start. One whose predecessor's fate is unknown stays queued until it is known. */
+/** Returns until when ad hoc runs have kept the job's other runs waiting; `Infinity` while one does. */
+const blockedUntilMs = ({ overlap, runs }: Job): number =>
+  Math.max(
+    0,
+    ...runs.filter(({ isAdHoc, key }) => overlap === 'skip' && isAdHoc && key !== null).map(({ endedMs }) => endedMs ?? Infinity),
+  );
+
+/** Ends the queued runs that must no longer start. One whose predecessor's fate is unknown stays queued until it is known. */
 function withoutStaleRuns(job: Job, reports: Observation['reports'], nowMs: number): Job {
-  const isBusy = job.overlap === 'skip' && job.runs.some(({ status, key }) => status === 'running' && reports.has(key ?? ''));
+  const isLate = ({ dueMs, notBeforeMs = dueMs }: JobRun): boolean => nowMs > Math.max(notBeforeMs, blockedUntilMs(job)) + job.deadlineMs;
+  const isWaitingRetry = ({ status, notBeforeMs, isAdHoc }: JobRun): boolean =>
+    status === 'queued' && notBeforeMs !== undefined && !isAdHoc;
+  // A due time waits for an ad hoc run, so that this uses none up. A scheduled run lasts through the delays between its attempts.
+  const displacesDueTime = (run: JobRun): boolean =>
+    isWaitingRetry(run) ? run.trigger === 'schedule' && !isLate(run) : !run.isAdHoc && reports.has(run.key ?? '');
+  const active = job.runs.filter(isActive);
+  const isBusy = (job.overlap === 'skip' && active.some(displacesDueTime)) || active.length > jobLimits.activeRuns + 1;
   return mapRuns(job, (run) => {
     if (run.status === 'queued' && run.trigger === 'schedule' && job.isPaused) return { ...pausedRun, endedMs: nowMs };
+    if (isWaitingRetry(run) && isLate(run))
+      return { status: 'missed', reason: 'a failed run could not be retried in time', endedMs: nowMs };
     if (!isAwaitingFirstStart(run)) return null;
-    if (isBusy) return { status: 'skipped', reason: 'the previous run had not ended', endedMs: nowMs };
-    return nowMs > run.dueMs + job.deadlineMs ? { ...unplacedRun, endedMs: nowMs } : null;
+    if (isBusy) return { ...overlappingRun, endedMs: nowMs };
+    return isLate(run) ? { ...unplacedRun, endedMs: nowMs } : null;
   });
 }
 
-/** Gives the queued runs, oldest first, to the preferred container, or else to those with the most free memory. */
+/** Gives the queued runs, oldest first and ad hoc ones last, to the preferred container, or else to those with the most free memory. */
 function place(jobs: readonly Job[], { hosts, preferred, nowMs }: Observation): { placed: readonly Job[]; starts: Decision['starts'] } {
   const runningOf = (job: Job): readonly JobRun[] => job.runs.filter(({ status }) => status === 'running');
   const running = jobs.flatMap(runningOf);
@@ -193,7 +218,9 @@ function place(jobs: readonly Job[], { hosts, preferred, nowMs }: Observation): 
   const placed = new Map(jobs.map((job) => [job.id, job]));
   const starts: Decision['starts'][number][] = [];
   const queue = jobs.flatMap((job) => job.runs.filter(({ status }) => status === 'queued').map((run) => ({ job, run })));
-  for (const { job: queued, run } of queue.toSorted((a, b) => a.run.dueMs - b.run.dueMs)) {
+  queue.sort((a, b) => Number(a.run.isAdHoc ?? false) - Number(b.run.isAdHoc ?? false) || a.run.dueMs - b.run.dueMs);
+  for (const { job: queued, run } of queue) {
+    if (isDelayed(run, nowMs)) continue;
     const job = placed.get(queued.id) ?? queued;
     const fitting = room.filter(({ slots, freeBytes }) => slots > 0 && freeBytes >= runBytes);
     const host = fitting.find(({ node }) => node.taskId === preferred) ?? fitting.toSorted((a, b) => b.freeBytes - a.freeBytes)[0];

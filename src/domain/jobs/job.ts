@@ -1,4 +1,5 @@
 /** Jobs and their runs. The field names are a released interface, and the stored format of the ledger. */
+import { isRecipient } from '../notifications/addresses.ts';
 
 export const overlapPolicies = ['skip', 'allow'] as const;
 export const runTriggers = ['schedule', 'manual'] as const;
@@ -21,8 +22,13 @@ export interface JobDefinition {
   readonly deadlineMs: number;
   /** Further attempts after a lost run. */
   readonly retries: number;
+  /** Further attempts after a failed run, and the wait before each. */
+  readonly failureRetries?: number;
+  readonly retryDelayMs?: number;
+  /** The recipients of each successful run's report. */
+  readonly mailTo?: readonly string[];
   readonly overlap: (typeof overlapPolicies)[number];
-  /** The number of results to keep. As many records of runs that did not start are kept. */
+  /** The number of results to keep. As many records of ad hoc runs and of runs that did not start are kept. */
   readonly keep: number;
   readonly owner: string | null;
   /** Absent in a job that 0.5.0 stored, which keeps the rules of that release until it is edited. */
@@ -64,19 +70,37 @@ export interface JobRun {
   readonly isCancelling: boolean;
   /** The request that created a manual run. Repeating it creates no other. */
   readonly requestId: string | null;
+  /** The number of the previous attempt, whose failure this run takes over. */
+  readonly retryOf?: number;
+  /** How many of the earlier attempts failed. The others were lost. */
+  readonly failedAttempts?: number;
+  /** The end of a retry's delay. */
+  readonly notBeforeMs?: number;
+  /** A manual run with other parameters or a past due time. It affects neither the job's health nor its current report. */
+  readonly isAdHoc?: true;
+  /** Replaces the job's parameters. An old record may have lost them. */
+  readonly parameters?: JobDefinition['parameters'];
+  /** The recipients who still wait for the report. */
+  readonly unsentTo?: readonly string[];
 }
 
 const minuteMs = 60_000;
 const dayMs = 24 * 60 * minuteMs;
 
 export const jobDefaults = { timeoutMs: 12 * 60 * minuteMs, deadlineMs: 60 * minuteMs, retries: 0, overlap: 'skip', keep: 20 } as const;
+export const defaultRetryDelayMs = 5 * minuteMs;
 
 export const jobLimits = {
   jobs: 1_500,
   /** The sum of `keep` over all jobs, which bounds the daemon's memory. */
   keptRuns: 30_000,
   keep: 500,
+  /** Of lost and failed runs together. */
   retries: 10,
+  recipients: 20,
+  /** The reports of one job that can wait to be mailed, and how many of them outlast `keep`. */
+  unsentReports: 20,
+  sparedReports: 5,
   /** Of one job, queued or running. */
   activeRuns: 10,
   runsPerContainer: 2,
@@ -126,6 +150,11 @@ function areParameters(value: unknown): boolean {
   return Object.entries(value).every(isValid) && JSON.stringify(value).length <= jobLimits.parameterCharacters;
 }
 
+const recipientsRule: Rule = [
+  listOf([(value) => typeof value === 'string' && isRecipient(value), ''], jobLimits.recipients)[0],
+  `up to ${jobLimits.recipients} plain addresses, such as ana@example.org`,
+];
+
 export const definitionRules: Rules<JobDefinition> = {
   name: matches(/^[\p{L}\p{N}_][\p{L}\p{M}\p{N}_.-]{0,59}$/u, 'up to 60 letters, digits, dots, hyphens and underscores'),
   notebook: pathRule,
@@ -135,6 +164,9 @@ export const definitionRules: Rules<JobDefinition> = {
   timeoutMs: between(1_000, 30 * dayMs, 'from 1s to 30d'),
   deadlineMs: between(10_000, 366 * dayMs, 'from 10s to 366d'),
   retries: between(0, jobLimits.retries),
+  failureRetries: orAbsent(between(0, jobLimits.retries)),
+  retryDelayMs: orAbsent(between(0, dayMs, 'from 0s to 24h')),
+  mailTo: orAbsent(recipientsRule),
   overlap: oneOf(...overlapPolicies),
   keep: between(1, jobLimits.keep),
   owner: orNull(line(200)),
@@ -158,6 +190,12 @@ export const runRules: Rules<JobRun> = {
   result: orNull(matches(/^job-results\/[^\p{C}/.][^\p{C}/]{0,59}\/[\w-]{1,60}\.ipynb$/u)),
   isCancelling: oneOf(true, false),
   requestId: orNull(idRule),
+  retryOf: orAbsent(between(1, 2 ** 48)),
+  failedAttempts: orAbsent(between(0, jobLimits.retries)),
+  notBeforeMs: orAbsent(timeRule),
+  isAdHoc: orAbsent(oneOf(true)),
+  parameters: orAbsent(definitionRules.parameters),
+  unsentTo: orAbsent(recipientsRule),
 };
 
 export const jobRules: Rules<Job> = {

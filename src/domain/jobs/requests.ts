@@ -1,9 +1,10 @@
 /** What users ask of jobs. A request may be applied twice, because the outcome of a failed commit is unknown. */
 import { RegentError, UsageError } from '../errors.ts';
-import { currentRules, definitionRules, isActive, jobLimits, validated, type Job, type JobDefinition } from './job.ts';
+import { currentRules, definitionRules, isActive, jobLimits, validated, type Job, type JobDefinition, type JobRun } from './job.ts';
 import { excessOf } from './ledger.ts';
 import { mapRuns, throughMsOf, withRun } from './runs.ts';
 import { needsBothDays, nextDueMs } from './schedule.ts';
+import { withUnsent } from './unsent-reports.ts';
 
 /** Only the settings that change, so that concurrent edits of others are kept. A parameter with the value `null` is removed. */
 export interface JobChanges extends Partial<Omit<JobDefinition, 'parameters' | 'owner' | 'rulesVersion' | 'failsOnErrorOutput'>> {
@@ -13,7 +14,11 @@ export interface JobChanges extends Partial<Omit<JobDefinition, 'parameters' | '
 export type JobCommand =
   | { readonly kind: 'add'; readonly definition: JobDefinition }
   | { readonly kind: 'edit'; readonly jobId: string; readonly definition: JobChanges }
-  | { readonly kind: 'run' | 'pause' | 'resume' | 'remove'; readonly jobId: string }
+  /** With a definition, the run is ad hoc. */
+  | { readonly kind: 'run'; readonly jobId: string; readonly definition?: Partial<Pick<JobRun, 'parameters' | 'dueMs'>> | undefined }
+  /** A report has been sent to this recipient or, with a warning, given up. */
+  | { readonly kind: 'mailed'; readonly jobId: string; readonly number: number; readonly to: string; readonly warning: string | null }
+  | { readonly kind: 'pause' | 'resume' | 'remove'; readonly jobId: string }
   /** Without a number, it cancels all of the job's runs. */
   | { readonly kind: 'cancel'; readonly jobId: string; readonly number?: number | undefined }
   /** Changes nothing itself, but makes the daemon read the renames. */
@@ -39,8 +44,14 @@ export function applyRequest(jobs: readonly Job[], request: JobRequest, nowMs: n
   return jobs.with(jobs.indexOf(job), changed(job, request, nowMs));
 }
 
+const fieldLabels: Readonly<Record<string, string>> = {
+  mailTo: 'recipients',
+  failureRetries: 'failure retries',
+  retryDelayMs: 'retry delay',
+};
+
 export function refuse(field: string, expected: string): never {
-  throw new UsageError(`invalid ${field.replace(/Ms$/, '')}: expected ${expected}`);
+  throw new UsageError(`invalid ${fieldLabels[field] ?? field.replace(/Ms$/, '')}: expected ${expected}`);
 }
 
 /** Returns the definition after an edit, which always adopts the current rules. @throws {UsageError} */
@@ -51,7 +62,9 @@ export function withChanges(job: JobDefinition, changes: JobChanges): JobDefinit
 }
 
 function edited(job: Job, changes: JobChanges, nowMs: number): Job {
-  const after = { ...job, ...withChanges(job, changes) };
+  const definition = withChanges(job, changes);
+  const isListed = (to: string): boolean => (definition.mailTo ?? []).some((each) => each.toLowerCase() === to.toLowerCase());
+  const after = { ...job, ...definition, runs: job.runs.map((run) => withUnsent(run, isListed)) };
   if (after.schedule === job.schedule && after.timezone === job.timezone && needsBothDays(after) === needsBothDays(job)) return after;
   // The clock may have been set back since a time was due.
   return { ...after, nextMs: nextDueMs(after, Math.max(nowMs, throughMsOf(job))) };
@@ -65,6 +78,8 @@ function added(jobs: readonly Job[], id: string, definition: JobDefinition, nowM
 function withJob(jobs: readonly Job[], job: Job): readonly Job[] {
   if (jobs.some(({ id, name }) => name === job.name && id !== job.id))
     throw new UsageError(`there is already a job "${job.name}"`, { next: 'Choose another name, or edit that job.' });
+  if (job.retries + (job.failureRetries ?? 0) > jobLimits.retries)
+    throw new UsageError(`a job has at most ${jobLimits.retries} retries of lost and failed runs together`);
   const index = jobs.findIndex(({ id }) => id === job.id);
   const all = index < 0 ? [...jobs, job] : jobs.with(index, job);
   const excess = excessOf(all);
@@ -73,6 +88,10 @@ function withJob(jobs: readonly Job[], job: Job): readonly Job[] {
 }
 
 function changed(job: Job, request: JobRequest, nowMs: number): Job {
+  if (request.kind === 'mailed') {
+    const { number, to, warning } = request;
+    return { ...job, runs: job.runs.map((run) => (run.number === number ? withUnsent(run, (other) => other !== to, warning) : run)) };
+  }
   if (request.kind === 'cancel')
     return mapRuns(job, ({ status, number, isCancelling }) => {
       if (isCancelling || number !== (request.number ?? number)) return null;
@@ -83,5 +102,6 @@ function changed(job: Job, request: JobRequest, nowMs: number): Job {
   if (job.runs.some(({ requestId }) => requestId === request.id)) return job;
   if (job.runs.filter(isActive).length >= jobLimits.activeRuns)
     throw new RegentError('REGENT_NOT_NOW', `"${job.name}" already has ${jobLimits.activeRuns} runs that have not ended`);
-  return withRun(job, { status: 'queued', trigger: 'manual', dueMs: nowMs, requestId: request.id });
+  const adHoc = request.definition && ({ ...request.definition, isAdHoc: true } as const);
+  return withRun(job, { status: 'queued', trigger: 'manual', dueMs: nowMs, requestId: request.id, ...adHoc });
 }

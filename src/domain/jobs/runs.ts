@@ -1,8 +1,9 @@
 /** Changes to the runs of one job. Each function returns the same object if nothing changes. */
-import { verdictOf } from './health.ts';
-import { isActive, type Job, type JobRun } from './job.ts';
+import { currentReportOf, verdictOf } from './health.ts';
+import { isActive, jobLimits, type Job, type JobRun } from './job.ts';
+import { withinUnsentLimit } from './unsent-reports.ts';
 
-type NewRun = Pick<JobRun, 'status' | 'dueMs'> & Partial<Omit<JobRun, 'number'>>;
+export type NewRun = Pick<JobRun, 'status' | 'dueMs'> & Partial<Omit<JobRun, 'number'>>;
 
 /** Returns the time up to which the job's due times may have started. */
 export const throughMsOf = ({ throughMs = 0, runs }: Job): number =>
@@ -27,9 +28,21 @@ export function mapRuns(job: Job, change: (run: JobRun) => Partial<JobRun> | nul
   return runs.every((run, k) => run === job.runs[k]) ? job : { ...job, runs };
 }
 
+/** Drops the parameters of older ended runs, because a job must fit into one reply of a container. Their results still show them. */
+function withinParameterLimit(runs: readonly JobRun[]): readonly JobRun[] {
+  let characters = 0;
+  const newestFirst = runs.toReversed().map((run) => {
+    if (run.parameters === undefined || isActive(run)) return run;
+    const { parameters, ...rest } = run;
+    characters += JSON.stringify(parameters).length;
+    return characters > jobLimits.parameterCharacters ? rest : run;
+  });
+  return newestFirst.toReversed();
+}
+
 /**
  * Merges adjacent records of due times that did not start for the same reason, and applies the retention. The last number, the newest good
- * result and the run that decides the job's health always stay.
+ * result, the run that decides the job's health and the newest unsent reports always stay.
  */
 export function compacted(job: Job): Job {
   const continues = (run: JobRun, next: JobRun | undefined): boolean =>
@@ -47,9 +60,15 @@ export function compacted(job: Job): Job {
   }
   const ended = Map.groupBy(
     merged.filter((run) => !isActive(run)),
-    ({ key }) => key === null,
+    // Ad hoc runs must not displace regular results, and a third group would exceed the number of records that 0.6.0 accepts.
+    ({ key, isAdHoc }) => key === null || isAdHoc === true,
   );
   const expired = new Set([...ended.values()].flatMap((runs) => runs.slice(0, -job.keep)));
-  const spared = [merged.findLast(({ status, result }) => status === 'succeeded' && result !== null), verdictOf({ runs: merged })];
-  return { ...job, throughMs: throughMsOf(job), runs: merged.filter((run) => !expired.has(run) || spared.includes(run)) };
+  const spared = [
+    currentReportOf(merged),
+    verdictOf({ runs: merged }),
+    ...merged.filter((run) => run.unsentTo).slice(-jobLimits.sparedReports),
+  ];
+  const kept = merged.filter((run) => !expired.has(run) || spared.includes(run));
+  return { ...job, throughMs: throughMsOf(job), runs: withinUnsentLimit(withinParameterLimit(kept)) };
 }

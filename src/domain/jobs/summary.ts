@@ -1,5 +1,5 @@
 /** What `status` and the metrics report about jobs. */
-import { isFailing, isFailure } from './health.ts';
+import { countedRuns, isFailing, isFailure } from './health.ts';
 import type { Job, JobRun } from './job.ts';
 
 const maxFailingNames = 10;
@@ -20,7 +20,11 @@ export interface JobsStatus {
 
 export function summarize(jobs: readonly Job[]): Omit<JobsStatus, 'error'> {
   const failing = jobs.filter(isFailing);
-  const problems = jobs.flatMap(({ name, runs }) => runs.filter(isFailure).map((run) => ({ job: name, run })));
+  const problems = jobs.flatMap((job) =>
+    countedRuns(job)
+      .filter(isFailure)
+      .map((run) => ({ job: job.name, run })),
+  );
   return {
     count: jobs.length,
     paused: jobs.filter(({ isPaused }) => isPaused).length,

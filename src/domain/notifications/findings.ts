@@ -1,5 +1,5 @@
 /** What is worth a notification, and its wording. */
-import { isFailure, reportPathOf, verdictOf } from '../jobs/health.ts';
+import { countedRuns, isFailure, reportPathOf, verdictOf } from '../jobs/health.ts';
 import { formatInstant, type Job, type JobRun } from '../jobs/job.ts';
 import { minFreeMib } from '../monitoring/host-health.ts';
 import { isOperational, type ClusterStatus } from '../monitoring/status.ts';
@@ -29,7 +29,9 @@ export function jobFinding(job: Job): Finding {
     job: job.name,
     run: number,
   });
-  const failures = job.runs.filter(isFailure).toSorted((a, b) => (a.endedMs ?? 0) - (b.endedMs ?? 0));
+  const failures = countedRuns(job)
+    .filter(isFailure)
+    .toSorted((a, b) => (a.endedMs ?? 0) - (b.endedMs ?? 0));
   const last = failures.at(-1);
   return {
     isPaused: job.isPaused,

@@ -74,11 +74,18 @@ export interface Observation {
   readonly random: number;
   readonly destinations: readonly string[];
   readonly findings: Findings;
+  /** The reports that wait to be mailed, in order. The jobs' ledger stores them, and the outbox only their recipients' backoff. */
+  readonly reports?: readonly Delivery[];
 }
 
 export interface Delivery {
   readonly destination: string;
   readonly message: Message;
+  readonly report?: { readonly jobId: string; readonly number: number; readonly to: string };
+  /** A report is given up if this attempt is rejected too. */
+  readonly isLast?: boolean;
+  /** If this attempt fails too, a report is sent without its attachment, which may be the cause. */
+  readonly mayOmitFile?: boolean;
 }
 
 export interface SendFailure {
@@ -86,6 +93,7 @@ export interface SendFailure {
   readonly retryAfterMs?: number;
   /** The destination works, but refuses this message. */
   readonly isRejected?: boolean;
+  readonly isAddressRejected?: boolean;
 }
 
 export interface Attempt extends Delivery {
@@ -111,12 +119,16 @@ const maxWaitingNotices = 200;
 const backoff = { firstMs: 4_000, maxMs: 300_000 };
 /** A rejected message must not block the later ones for ever. */
 const maxRejections = 10;
+/** Mail servers limit a client's connections, and each attachment is in memory. */
+const reportsAtOnce = 2;
+/** They take longer than a failover, during which a report may be unreadable. */
+const failuresWithFile = 5;
 
 export const emptyOutbox = (sinceMs: number): Outbox => ({ sinceMs, announced: {}, messages: [], retries: {} });
 
 /** Records the outcome of the last attempts, adds a message for what has changed, and picks the oldest message for each destination. */
 export function planDeliveries(before: Outbox, attempts: readonly Attempt[], observation: Observation): Plan {
-  const { nowMs, id, destinations } = observation;
+  const { nowMs, id, destinations, reports = [] } = observation;
   const { messages, retries, events } = settle(before, attempts, observation);
   const nextFor = (destination: string): Message | undefined => messages.find(({ doneFor }) => !doneFor.includes(destination));
   const isFull = (): boolean => messages.flatMap(({ notices }) => notices).length >= maxWaitingNotices;
@@ -128,12 +140,20 @@ export function planDeliveries(before: Outbox, attempts: readonly Attempt[], obs
       events.push(createEvent('notify.dropped', { id: messages.shift()?.id ?? '', reason: 'too many messages are waiting' }));
     messages.push({ id, atMs: nowMs, notices, doneFor: [] });
   }
-  const deliveries = destinations.flatMap((destination) => {
-    const message = nextFor(destination);
+  const isDue = (destination: string): boolean => {
     const waitMs = (retries[destination]?.atMs ?? nowMs) - nowMs;
     // A longer wait means that the clock has been set back.
-    return message === undefined || (waitMs > 0 && waitMs <= dayMs) ? [] : { destination, message };
+    return waitMs <= 0 || waitMs > dayMs;
+  };
+  const deliveries: Delivery[] = destinations.filter(isDue).flatMap((destination) => {
+    const message = nextFor(destination);
+    return message === undefined ? [] : { destination, message };
   });
+  const dueReports = reports.filter(({ destination }) => isDue(destination));
+  for (const [destination, [first]] of [...Map.groupBy(dueReports, (each) => each.destination)].slice(0, reportsAtOnce)) {
+    const { rejections = 0, failures = 0 } = retries[destination] ?? {};
+    if (first) deliveries.push({ ...first, isLast: rejections + 1 >= maxRejections, mayOmitFile: failures >= failuresWithFile });
+  }
   const outbox = { ...before, announced, messages, retries };
   return { outbox: JSON.stringify(outbox) === JSON.stringify(before) ? before : outbox, deliveries, events };
 }
@@ -141,9 +161,10 @@ export function planDeliveries(before: Outbox, attempts: readonly Attempt[], obs
 function settle(
   before: Outbox,
   attempts: readonly Attempt[],
-  { nowMs, random, destinations }: Observation,
+  { nowMs, random, destinations, reports = [] }: Observation,
 ): { messages: Message[]; retries: Outbox['retries']; events: RegentEvent[] } {
-  const retries = Object.fromEntries(Object.entries(before.retries).filter(([destination]) => destinations.includes(destination)));
+  const known = new Set([...destinations, ...[...reports, ...attempts].map(({ destination }) => destination)]);
+  const retries = Object.fromEntries(Object.entries(before.retries).filter(([destination]) => known.has(destination)));
   const events: RegentEvent[] = [];
   let { messages } = before;
   for (const { destination, label, message, failure } of attempts) {

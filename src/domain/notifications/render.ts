@@ -17,6 +17,8 @@ export interface Letter {
   readonly cluster: string;
   readonly time: string;
   readonly events: readonly (Omit<Notice, 'path'> & { readonly url?: string })[];
+  /** An HTML file. Only a mail may have one. */
+  readonly attachment?: { readonly filename: string; readonly base64: string };
 }
 
 const maxDetailLength = 500;
@@ -45,19 +47,16 @@ const escapeChat = (text: string): string =>
 
 const joinLines = (...lines: readonly (string | undefined)[]): string => lines.filter(Boolean).join('\n');
 
-/** Adds the `text` that Slack and Mattermost show. They ignore the other fields. */
-export function webhookBodyOf(letter: Letter): Letter & { readonly text: string } {
+export function chatTextOf(letter: Letter, escape: (text: string) => string): string {
   const fence = '```';
   const parts = letter.events.map(({ title, detail, advice, url }) =>
-    joinLines(
-      `[${letter.cluster}] ${escapeChat(title).replaceAll('"', '`')}`,
-      detail && joinLines(fence, escapeChat(detail), fence),
-      advice,
-      url,
-    ),
+    joinLines(`[${letter.cluster}] ${escape(title).replaceAll('"', '`')}`, detail && joinLines(fence, escape(detail), fence), advice, url),
   );
-  return { text: parts.join('\n\n'), ...letter };
+  return parts.join('\n\n');
 }
+
+/** Adds the `text` that Slack and Mattermost show. They ignore the other fields. */
+export const webhookBodyOf = (letter: Letter): Letter & { readonly text: string } => ({ text: chatTextOf(letter, escapeChat), ...letter });
 
 export function mailOf({ cluster, events }: Letter): { readonly subject: string; readonly text: string } {
   const parts = events.map(({ title, detail, advice, url }) => joinLines(title, detail && `    ${detail}`, advice, url));

@@ -1383,6 +1383,8 @@ export const mutants: readonly Mutant[] = [
     'Math.max(nowMs, throughMsOf(job))',
     'nowMs',
   ),
+  domain('jobs/retries', 'retry-ignores-delay', 'a failed run is retried before its delay is over', 'nowMs + retryDelayMs', 'nowMs'),
+  domain('jobs/retries', 'retry-too-often', 'a failed run gets an extra attempt', '< failureRetries', '<= failureRetries'),
   {
     name: 'job-retried-unfenced',
     file: 'src/actors/job.actors.ts',

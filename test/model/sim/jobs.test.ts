@@ -115,7 +115,7 @@ test('after a restore or a rollback of the share, the times that may have run ar
 
 const seedCount = isFullRun ? 2_000 : 50;
 
-test(`no due time starts twice or lacks its record, on ${seedCount} seeds of edits, and of faults during starts`, async (t) => {
+test(`no attempt starts twice or early, and no due time lacks its record, on ${seedCount} seeds of edits, and of faults during starts`, async (t) => {
   let total = 0;
   for (let seed = 1; seed <= seedCount; seed += 1) {
     const { why, starts } = await simulateJobs(seed);

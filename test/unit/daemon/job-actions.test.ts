@@ -199,7 +199,7 @@ test('a job with parameters gets a warning while the containers are those of 0.5
 });
 
 slowTest('the command line shows the warnings of a stored job, and edits only what it is given', async (t) => {
-  const stored = { ...fixture('cluster-0.5.0/jobs.json')[0], overlap: 'allow', runs: [] };
+  const stored = { ...fixture('cluster-0.5.0/jobs.json')[0], overlap: 'allow', mailTo: ['a@example.org'], runs: [] };
   const { actions } = start({ stored: [stored], checked: { parameters: [], differences: ['"region" differs'] } });
   const socket = join(tmpdir(), `regent-jobs-${process.pid}.sock`);
   const server = createServer((request, response) => {
@@ -218,6 +218,11 @@ slowTest('the command line shows the warnings of a stored job, and edits only wh
   assert.equal(JSON.parse((await jobs('edit', 'report', '--keep', '3', '--json')).stdout).job.schedule, '30 7 * * 1-5');
   const { job } = JSON.parse((await jobs('edit', 'report', '--no-schedule', '--unset-param', 'region', '--json')).stdout);
   assert.deepEqual([job.nextMs, job.parameters, job.overlap, job.keep], [null, { days: '30' }, 'allow', 3]);
+
+  await jobs('edit', 'report', '--failure-retries', '2', '--retry-delay', '90s');
+  await jobs('run', 'report', '--param', 'days=1', '--due', '2025-12-24');
+  assert.match((await jobs('show', 'report')).stdout, /retries 2, delay 90s.*Mail to +a@example.org.*2025-12-24 12:00.*ad hoc, days="1"/s);
+  assert.deepEqual(JSON.parse((await jobs('edit', 'report', '--no-mail-to', '--json')).stdout).job.mailTo, []);
 });
 
 test('an error output fails the runs of a new job, and those of a job of 0.6.0 once it is edited', async () => {
@@ -226,4 +231,32 @@ test('an error output fails the runs of a new job, and those of a job of 0.6.0 o
   assert.equal((await add()).job.failsOnErrorOutput, true);
   assert.equal((await actions.pause({ job: stored[0].name })).job.failsOnErrorOutput, undefined);
   assert.equal((await actions.edit({ job: stored[0].name })).job.failsOnErrorOutput, true);
+});
+
+test("an ad hoc run takes a past date in the job's zone and other parameters, and changes nothing in a job of 0.6.0", async () => {
+  const stored = fixture('cluster-0.6.0/jobs.json');
+  assert.deepEqual(stored.map(parseJob), stored);
+  const { actions } = start({ stored });
+  for (const [job, due, expected] of [
+    ['sales', '2025-07-01', '2025-07-01T04:00:00Z'],
+    ['sales', '2025-01-01 00:30', '2024-12-31T23:30:00Z'],
+    ['sales', '2025-01-01 06:00:00+08:00', '2024-12-31T22:00:00Z'],
+    ['sales', '2025-01-01T06:00:00.000Z', '2025-01-01T06:00:00Z'],
+    ['stock', '2025-07-01', '2025-07-01T12:00:00Z'],
+  ] as const)
+    assert.equal(formatInstant((await actions.run({ job, due })).run.dueMs), expected);
+  for (const due of ['', 'yesterday', '2025-02-30', '1969-01-01', '2025-01-01T25:00', '2025-01-01T06:00+99', '2999-01-01'])
+    await assert.rejects(actions.run({ job: 'sales', due }), { code: 'REGENT_USAGE' }, due);
+  const { run } = await actions.run({ job: 'sales', parameters: { days: '3' } });
+  assert.deepEqual([run.isAdHoc, run.parameters], [true, { region: 'north', days: '3' }]);
+  assert.partialDeepStrictEqual((await actions.show({ job: 'sales' })).job, stored[0]);
+});
+
+test('invalid recipients and retries are refused, and so is any recipient without a list of domains', async () => {
+  const { add } = start();
+  for (const to of ['ana', 'Ana <a@example.org>', 'a%example.com@example.org', 'a@example.com@example.org', 'a@example.org\n'])
+    await assert.rejects(add({ mailTo: [to] }), /invalid recipients/);
+  await assert.rejects(add({ mailTo: ['a@example.org'] }), /mail.report-domains/);
+  await assert.rejects(add({ retries: 5, failureRetries: 6 }), /at most 10 retries/);
+  await assert.rejects(add({ retryDelayMs: -1 }), /invalid retry delay/);
 });

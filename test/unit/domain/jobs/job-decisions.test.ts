@@ -8,11 +8,13 @@ import { jobDefaults, jobLimits, type JobDefinition } from '../../../../src/doma
 import { Ledger, parseJob } from '../../../../src/domain/jobs/ledger.ts';
 import type { JobCommand } from '../../../../src/domain/jobs/requests.ts';
 import { summarize } from '../../../../src/domain/jobs/summary.ts';
+import { jobFinding } from '../../../../src/domain/notifications/findings.ts';
 
 const minute = 60_000;
 const hosts = [1, 3, 2].map((gib, k) => ({ taskId: 'abc'.charAt(k), address: `10.0.0.${k}`, freeBytes: gib * 2 ** 30 }));
 const writer = { taskId: 'a', address: '10.0.0.0' };
-const succeeded: RunReport = { status: 'succeeded', reason: null, startedMs: 1, endedMs: 2, hasResult: true };
+const succeeded = { status: 'succeeded', reason: null, startedMs: 1, endedMs: 2, hasResult: true } as const;
+const failed = { ...succeeded, status: 'failed' } as const;
 const everyMinute = { ...jobDefaults, notebook: 'a/b.ipynb', schedule: '* * * * *', timezone: 'UTC', parameters: {}, owner: null };
 
 /** A ledger with the job `job`, which is first due at minute 1. Every step checks that its result could be read back. */
@@ -210,5 +212,122 @@ test("a due time that new rules of the job's zone have moved runs once", () => {
     scene.ledger = new Ledger(scene.ledger.state, [{ ...scene.job, timezone }]);
     for (const each of [480, 510, 540, 541, 600, 601]) scene.step(each, { report: succeeded });
     assert.deepEqual(scene.records, [`succeeded ${atMinute}`], timezone);
+  }
+});
+
+test('a failed run is retried after its delay, losses count separately, and only the last failure is notified', () => {
+  const scene = new Scene({ schedule: '1 * * * *', retries: 1, failureRetries: 2 });
+  const steps = [[1], [2, failed], [6.9], [7], [8, { status: 'lost' }], [9, failed], [14]] as const;
+  const starts = steps.map(([atMinute, report]) => {
+    const { length } = scene.step(atMinute, report && { report }).starts;
+    assert.deepEqual([jobFinding(scene.job), summarize([scene.job]).lastProblem], [{}, null]);
+    return length;
+  });
+  assert.deepEqual(starts, [1, 0, 0, 1, 1, 0, 1]);
+  scene.step(15, { report: failed });
+  assert.deepEqual([scene.records, jobFinding(scene.job).problem?.run], [['failed 1', 'lost 1', 'failed 1', 'failed 1'], 4]);
+});
+
+test('a failure is notified once its retry is called off, and a run that fails while it is cancelled is not retried', () => {
+  for (const kind of ['pause', 'cancel'] as const) {
+    const scene = new Scene({ failureRetries: 1 });
+    scene.step(1);
+    scene.step(1.1, { report: failed });
+    scene.step(1.2, { commands: [{ kind, jobId: 'job' }] });
+    assert.equal(jobFinding(scene.job).problem?.run, 1);
+  }
+  const scene = new Scene({ failureRetries: 1 });
+  scene.step(1);
+  scene.step(1.1, { commands: [{ kind: 'cancel', jobId: 'job' }] });
+  scene.step(1.2, { report: failed });
+  assert.deepEqual(scene.records, ['failed 1']);
+});
+
+test('waiting retries do not pile up', () => {
+  for (const [overlap, waiting] of [
+    ['skip', 1],
+    ['allow', 11],
+  ] as const) {
+    const scene = new Scene({ overlap, keep: 1, failureRetries: 1, retryDelayMs: 100 * minute });
+    for (let k = 1; k < 40; k += 1) scene.step(k, { report: failed });
+    assert.equal(scene.ledger.runsThatAre('queued').length, waiting);
+  }
+});
+
+test("ad hoc runs use up no due time, and leave the job's report, health and recipients alone", () => {
+  const scene = new Scene({ keep: 1, mailTo: ['a@example.org'] });
+  const adHoc = { kind: 'run', jobId: 'job', definition: { dueMs: 0 } } as const;
+  scene.step(0.5, { commands: [adHoc, adHoc, adHoc] });
+  scene.step(1, { report: { status: 'running' } });
+  scene.step(1.1, { report: succeeded });
+  assert.deepEqual([scene.records, scene.job.runs[0]?.unsentTo], [['succeeded 0', 'queued 0', 'queued 0', 'running 1'], undefined]);
+  scene.step(1.2, { report: succeeded, commands: [adHoc] });
+  for (const report of [succeeded, succeeded, failed]) scene.step(1.3, { report });
+  assert.deepEqual([scene.records, jobFinding(scene.job).problem], [['succeeded 1', 'failed 0'], undefined]);
+});
+
+test("a retry keeps an ad hoc run's parameters, and old records lose large ones", () => {
+  const scene = new Scene({ failureRetries: 1, retryDelayMs: 0 });
+  const parameters = { text: 'x'.repeat(8_000) };
+  scene.step(0.1, { commands: [{ kind: 'run', jobId: 'job', definition: { parameters } }] });
+  for (const report of [failed, succeeded]) scene.step(0.2, { report });
+  assert.deepEqual(
+    scene.job.runs.map((run) => [run.isAdHoc, run.parameters]),
+    [
+      [true, undefined],
+      [true, parameters],
+    ],
+  );
+});
+
+test('unsent reports wait within a limit, and no longer after their recipient is removed or the jobs are restored', () => {
+  for (const [keep, waiting] of [
+    [1, 5],
+    [100, 20],
+  ] as const) {
+    const scene = new Scene({ keep, mailTo: ['a@example.org', 'b@example.org'] });
+    const unsent = () => scene.job.runs.flatMap(({ unsentTo = [] }) => unsentTo);
+    const codes = Array.from({ length: 31 }, (_, k) => scene.step(k + 1, { report: succeeded }).codes).flat();
+    assert.deepEqual(codes, Array(30 - waiting).fill('notify.dropped'));
+    scene.step(31, { commands: [{ kind: 'edit', jobId: 'job', definition: { mailTo: ['b@example.org', 'c@example.org'] } }] });
+    assert.deepEqual(unsent(), Array(waiting).fill('b@example.org'));
+    scene.ledger = new Ledger({ ...scene.ledger.state, restoredThroughMs: 0 }, scene.ledger.jobs);
+    scene.step(31);
+    assert.deepEqual(unsent(), []);
+  }
+});
+
+test('a retry that cannot start by the deadline is missed and notified, and displaces no due time', () => {
+  const scene = new Scene({ schedule: '1 0 * * *', failureRetries: 1 });
+  scene.step(1);
+  scene.step(2, { report: failed });
+  scene.step(1445);
+  assert.deepEqual([scene.records, jobFinding(scene.job).problem?.code], [['failed 1', 'missed 1', 'running 1441'], 'job.missed']);
+});
+
+test("the wait for an ad hoc run does not count towards a due time's deadline, and neither result displaces the other", () => {
+  const scene = new Scene({ schedule: '1 0 * * *', keep: 1 });
+  scene.step(0.5, { commands: [{ kind: 'run', jobId: 'job', definition: { dueMs: 0 } }] });
+  for (const atMinute of [1, 200]) scene.step(atMinute, { report: { status: 'running' } });
+  for (const atMinute of [201, 202]) scene.step(atMinute, { report: { ...succeeded, endedMs: atMinute * minute } });
+  assert.deepEqual(scene.records, ['succeeded 0', 'succeeded 1']);
+});
+
+test('a retry that fails after a manual run has succeeded makes the job failing', () => {
+  const scene = new Scene({ schedule: '1 0 * * *', failureRetries: 1 });
+  scene.step(1);
+  scene.step(2, { report: failed, commands: [{ kind: 'run', jobId: 'job' }] });
+  scene.step(7, { report: succeeded });
+  scene.step(8, { report: { ...failed, startedMs: 7 * minute, endedMs: 8 * minute } });
+  assert.deepEqual([jobFinding(scene.job).problem?.run, jobFinding(scene.job).recovery], [2, undefined]);
+});
+
+test('a retried loss is notified only if the job did not retry failures at that time', () => {
+  for (const failureRetries of [0, 1]) {
+    const scene = new Scene({ retries: 1, failureRetries });
+    scene.step(1);
+    scene.step(1.1, { report: { status: 'lost' } });
+    scene.step(1.2, { report: succeeded, commands: [{ kind: 'edit', jobId: 'job', definition: { failureRetries: 1 - failureRetries } }] });
+    assert.equal(jobFinding(scene.job).problem?.code, failureRetries === 0 ? 'job.lost' : undefined);
   }
 });

@@ -24,14 +24,16 @@ def time_of(run: Json, job: Json) -> str:
 
 
 def successes(job: Json) -> list[Json]:
-    """Returns the successful runs, newest first."""
-    return [run for run in reversed(job["runs"]) if run["status"] == "succeeded"]
+    """Returns the successful runs that can be the current report, newest first."""
+    good = [run for run in reversed(job["runs"]) if run["status"] == "succeeded" and not run.get("isAdHoc")]
+    # A retry does not replace the report of a later due time.
+    return [run for run in good if run.get("attempt", 1) == 1 or all(other["dueMs"] <= run["dueMs"] for other in good)]
 
 
 def problem_of(job: Json) -> Json | None:
     """Returns the last run that failed, was lost or was missed after the newest success. Overlapping runs can end in any order."""
     success = next(iter(successes(job)), {"number": 0, "endedMs": 0})
-    for run in reversed(job["runs"]):
+    for run in (each for each in reversed(job["runs"]) if not each.get("isAdHoc")):
         if run["status"] in PROBLEMS and (run["number"] > success["number"] or (run["endedMs"] or 0) > success["endedMs"]):
             return run
     return None

@@ -11,6 +11,7 @@ from contextlib import closing, suppress
 from regent_checkpoint.memory import available_bytes
 from regent_jupyter.container.tasks import Changes, spawn
 from regent_jupyter.jobs import files
+from regent_jupyter.reports.attachment import read_attachment
 
 from ..link import Json
 from ..share_probe import storage_state
@@ -62,6 +63,8 @@ class JobService:
                 return await self._runs.check(call["order"])
             case "log":
                 return await on_share(files.read_log, call["key"], call["offset"])
+            case "report":
+                return await on_share(read_attachment, call["result"], call["url"], call["maxBytes"])
             case "relay":
                 return await self._relay(call)
             case "fetch":
