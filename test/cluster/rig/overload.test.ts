@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { availableParallelism } from 'node:os';
-import { after, before, test } from 'node:test';
+import { after, test } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
-import type { ClusterStatus } from '../../../src/domain/monitoring/status.ts';
+import { isOperational, type ClusterStatus } from '../../../src/domain/monitoring/status.ts';
 import { localApi } from '../../../src/targets/local/access/api.ts';
 import { runCell } from '../../../src/verify/jupyter-probe.ts';
 import { until } from '../../support/deadline.ts';
@@ -14,10 +14,10 @@ import { healthy, listen, name, regent, removeCluster, startCluster, tryRegent }
 const loadMs = 1_000 * Number(process.env['REGENT_TEST_LOAD_SECONDS'] ?? 120);
 
 /** Each process has its own session, because Linux may share the CPU between sessions. It also ends by itself. */
-function startLoad(): Disposable & { readonly isOver: () => boolean } {
-  const endMs = performance.now() + loadMs;
-  const children = Array.from({ length: 16 * availableParallelism() }, () =>
-    spawn('bash', ['-c', `while ((SECONDS < ${loadMs / 1_000})); do :; done`], { detached: true, stdio: 'ignore' }),
+function startLoad(forMs = loadMs, perCpu = 16): Disposable & { readonly isOver: () => boolean } {
+  const endMs = performance.now() + forMs;
+  const children = Array.from({ length: perCpu * availableParallelism() }, () =>
+    spawn('bash', ['-c', `while ((SECONDS < ${forMs / 1_000})); do :; done`], { detached: true, stdio: 'ignore' }),
   );
   return { isOver: () => performance.now() > endMs, [Symbol.dispose]: () => children.forEach((child) => child.kill()) };
 }
@@ -25,8 +25,14 @@ function startLoad(): Disposable & { readonly isOver: () => boolean } {
 const status = async (): Promise<ClusterStatus> => JSON.parse((await tryRegent('status', '--json')).stdout || '{}') as ClusterStatus;
 const taskIdsOf = ({ containers }: ClusterStatus): readonly string[] => containers.map(({ taskId }) => taskId).toSorted();
 
-before(() => startCluster([]));
 after(removeCluster);
+
+test('`up` finishes beside half of that load, with its first containers', async () => {
+  using load = startLoad(900_000, 8);
+  await startCluster([]);
+  assert.equal(load.isOver(), false);
+  assert.doesNotMatch(await regent('logs', 'daemon', '--lines', '9999'), /container\.(evicting|lost)/);
+});
 
 test('an overload costs no container, kernel, daemon, save or job, and `status` answers', async (t) => {
   const first = await healthy();
@@ -76,7 +82,7 @@ test('a leader that is killed during an overload is replaced, and no other conta
   const first = await healthy();
   const leader = first.containers.find(({ taskId }) => taskId === first.leader)?.containerId ?? assert.fail();
   {
-    using load = startLoad();
+    using load = startLoad(900_000);
     const awaitStatus = (what: string, holds: (now: ClusterStatus) => boolean): Promise<unknown> =>
       until(
         what,
@@ -84,16 +90,14 @@ test('a leader that is killed during an overload is replaced, and no other conta
           localApi(name)
             .status()
             .then(holds, () => false),
-        loadMs,
+        600_000,
         3_000,
       );
     await awaitStatus('the overload is noticed', ({ isOverloaded }) => isOverloaded === true);
     const killedMs = performance.now();
     await succeeds(docker('kill', leader));
-    await awaitStatus('its replacement has an agent', ({ containers }) =>
-      containers.some(({ taskId, agent }) => agent !== null && !taskIdsOf(first).includes(taskId)),
-    );
-    t.diagnostic(`the replacement was launched after ${Math.round(performance.now() - killedMs)} ms`);
+    await awaitStatus('it is replaced', (now) => isOperational(now) && !taskIdsOf(now).includes(first.leader ?? ''));
+    t.diagnostic(`the cluster was healthy again after ${Math.round(performance.now() - killedMs)} ms`);
     assert.equal(load.isOver(), false);
   }
   const kept = taskIdsOf(await healthy([leader])).filter((taskId) => taskIdsOf(first).includes(taskId));
