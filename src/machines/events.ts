@@ -159,6 +159,6 @@ export type RolloutCommand =
   | { type: 'rollout.start'; from: ContainerSpec; to: ContainerSpec; configured: ContainerSpec }
   | { type: 'rollout.abort' };
 /** Cluster → rollout. */
-export type ClusterToRollout = RolloutCommand | { type: 'cluster.changed'; view: RolloutView };
+export type ClusterToRollout = RolloutCommand | LoadChanged | { type: 'cluster.changed'; view: RolloutView };
 /** Rollout → cluster. */
 export type RolloutToCluster = { type: 'rollout.saved'; rollout: Rollout } | { type: 'rollout.retiring'; taskId: string | null } | Decided;

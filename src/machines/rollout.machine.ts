@@ -88,7 +88,9 @@ export const rolloutMachine = rollout.createMachine({
         replacingLeader: { meta: labels.replacingLeader, entry: 'retire', exit: 'retireNone', always: during('replaceLeader') },
         blocked: {
           meta: labels.blocked,
+          description: 'An overload stretches the deadline, so it restarts when one begins or ends.',
           always: during('blocked'),
+          on: { 'load.changed': { target: 'blocked', reenter: true } },
           after: { rolloutBlockedMs: { target: '#rollout.saving', actions: { type: 'rollBack', params: stepFailure } } },
         },
         checking: {

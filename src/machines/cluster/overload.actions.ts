@@ -15,6 +15,7 @@ export const overloadActions = {
 
   forwardLoad: enqueueWith(({ context, enqueue }, event: On<'load.changed'>) => {
     for (let slot = 0; slot < context.size; slot += 1) enqueue.sendTo(containerId(slot), event);
+    enqueue.sendTo('rollout', event);
   }),
 
   noteSlow: assignWith(({ context: { slow, reports } }, { taskId, isSlow }: On<'container.slow'>) => {

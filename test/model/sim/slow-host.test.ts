@@ -4,6 +4,7 @@ import { test, type TestContext } from 'node:test';
 import { composeCluster } from '../../../src/composition.ts';
 import { limits } from '../../../src/machines/limits.ts';
 import { Random } from '../../../src/sim/random.ts';
+import { startRollout } from '../../../src/sim/rollouts.ts';
 import { SimWorld, type WorldOptions } from '../../../src/sim/world.ts';
 import { fillDisk } from './fill-disk.ts';
 
@@ -36,9 +37,12 @@ function slowDown(world: SimWorld, forMs: number, seed = 1): void {
 
 /** Daemons that measure this share of waiting, whatever happens on the host. */
 const measuring =
-  (share: number): typeof composeCluster =>
-  (ports, options) =>
-    composeCluster(ports, { ...options, readLoad: () => ({ ...options.readLoad(), cpuWaitMs: share * options.now() }) });
+  (share: number, forMs = Infinity): typeof composeCluster =>
+  (ports, options) => {
+    const endMs = options.now() + forMs;
+    const readLoad = () => ({ ...options.readLoad(), cpuWaitMs: share * Math.min(options.now(), endMs) });
+    return composeCluster(ports, { ...options, readLoad });
+  };
 
 for (const seed of [1, 2, 3]) {
   test(`ten slow minutes cost no container and no daemon, and cause one warning (seed ${seed})`, async (t) => {
@@ -115,4 +119,13 @@ test('an overload does not protect a container that fills the disk', async (t) =
   const writer = world.containers.all.get(followerOf(world)) ?? assert.fail();
   fillDisk(world, writer.agentId, [writer.taskId]);
   await awaitState(world, 60_000, () => !writer.alive);
+});
+
+test('a rollout that became blocked during an overload rolls back within its usual time afterwards', async (t) => {
+  const world = await healthyWorld(t, { compose: measuring(1, 60_000) });
+  await world.run(10_000);
+  assert.ok(startRollout(world, { memMillis: 64_000_000 }));
+  const hasFailed = (): boolean => world.eventsOf('rollout.failed').length > 0;
+  assert.equal(await world.run(60_000, hasFailed), false);
+  await awaitState(world, limits.overloadHoldMs + limits.rolloutBlockedMs, hasFailed);
 });

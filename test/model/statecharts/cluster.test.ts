@@ -848,11 +848,11 @@ describeStatechart(clusterMachine.provide({ delays: { overloadGraceMs } }) as un
           assert.equal(sentOf(step, 'leader.changed').length, leads ? 1 : 0);
       }
     },
-    'every container knows whether the host is overloaded': () => (step) => {
+    'the rollout and every container know whether the host is overloaded': () => (step) => {
       const { isOverloaded, size } = contextOf(step);
       for (const { slot, input } of step.started) if (slot === 'container') assert.partialDeepStrictEqual(input, { isOverloaded });
       if (!isEvent(step, 'load.changed')) assert.equal(isOverloaded, (step.from.context as ClusterContext).isOverloaded);
-      else if (isServing(step)) assert.equal(sentOf(step, 'load.changed').length, size);
+      else if (isServing(step)) assert.equal(sentOf(step, 'load.changed').length, size + 1);
     },
     'an unused offer is declined at once': () => (step) => {
       if (!isEvent(step, 'offer.unused') || !step.from.matches('serving')) return;

@@ -62,6 +62,7 @@ describeStatechart(rolloutMachine, {
   events: () => [
     { type: 'rollout.start', from, to, configured: from },
     { type: 'rollout.abort' },
+    { type: 'load.changed', isOverloaded: false },
     ...views.map((each) => ({ type: 'cluster.changed', view: each })),
   ],
   answers: { saveRollout: () => [undefined], checkContainer: () => [undefined] },
