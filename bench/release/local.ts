@@ -63,6 +63,12 @@ const failovers: Workload<Side> = {
   prepare: async (side) => () => timeFailover(side),
 };
 
+const freezes: Workload<Side> = {
+  subjects: { replacement: { what: 'A frozen leader, until it is replaced' } },
+  rounds: roundsOr(6),
+  prepare: async (side) => () => timeFrozenLeader(side),
+};
+
 const noSlower =
   (workload: Workload<Side>): Part =>
   (sides) =>
@@ -72,6 +78,7 @@ export const localParts: ReadonlyMap<string, Part> = new Map([
   ['save', noSlower(countedSaves)],
   ['cells', noSlower(cells)],
   ['failover', noSlower(failovers)],
+  ['frozen', noSlower(freezes)],
   ['idle', compareIdle],
   ['git', noSlower(git)],
   ['listing', noSlower(listing)],
@@ -147,4 +154,15 @@ async function timeFailover({ name, jupyterUrl, token, dockerHost, api }: Side):
   await api.until((now) => now.whole && now.containers.every(({ containerId }) => containerId !== leader), repairDeadline);
   await pause(settleMs);
   return { failover, memory };
+}
+
+async function timeFrozenLeader({ name, dockerHost, api }: Side): Promise<{ replacement: number }> {
+  const { containers } = await api.until(({ whole }) => whole, repairDeadline);
+  const leader = containers.find((container) => container.name === `${name}-0`)?.containerId ?? '';
+  docker(dockerHost, 'pause', leader);
+  const frozenMs = performance.now();
+  await api.until((now) => now.whole && now.containers.every(({ containerId }) => containerId !== leader), repairDeadline);
+  const replacement = performance.now() - frozenMs;
+  await pause(settleMs);
+  return { replacement };
 }
