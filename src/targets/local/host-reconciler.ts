@@ -16,7 +16,7 @@ import { machineLock, withLock } from '../../util/lock.ts';
 import { missingSharedFolders, prepareMachine } from './machine.ts';
 import { createNetwork, missingInNetwork } from './network.ts';
 import { mountNotebookDir } from './notebook-dir/mount.ts';
-import { restartUnmountedClients } from './storage.ts';
+import { restartUnmountedClients } from './share/gluster/volume.ts';
 
 const checkIntervalMs = 4_000;
 const legacyTables = '/proc/net/ip_tables_names';

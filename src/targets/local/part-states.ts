@@ -1,6 +1,6 @@
 /** Probes the current state of the local cluster's masters, agents, ZooKeeper servers and bricks. */
 import { existsSync, readFileSync } from 'node:fs';
-import { brickStates } from './bricks.ts';
+import { brickStates } from './share/gluster/bricks.ts';
 import { masterName } from './control-plane.ts';
 import type { LocalCluster } from './description.ts';
 import { mesosCredentials } from './mesos-credentials.ts';

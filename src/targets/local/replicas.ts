@@ -1,5 +1,5 @@
 import { replicasOf, type Replicas } from '../../domain/jupyter/daemon-report.ts';
-import { brickStates } from './bricks.ts';
+import { brickStates } from './share/gluster/bricks.ts';
 import { readDescription } from './description.ts';
 
 export async function localReplicas(name: string): Promise<Replicas> {

@@ -1,11 +1,11 @@
 /** Warnings about the shared storage, for `up`, `status` and `verify`. */
 import { hint } from '../../domain/hint.ts';
 import { tryRead } from '../../util/files.ts';
-import { brickStates, maxReplica } from './bricks.ts';
+import { brickStates, maxReplica } from './share/gluster/bricks.ts';
 import { clusterPaths, servicesFolder, type LocalCluster } from './description.ts';
 import { notebookDirWarnings } from './notebook-dir/mount.ts';
 import { servicePid } from './services.ts';
-import { shareClients } from './share-clients.ts';
+import { shareClients } from './share/gluster/clients.ts';
 import { describeOffline } from '../../domain/monitoring/part-state.ts';
 import { dataProblems } from '../../provision/data-folders/folder.ts';
 

@@ -18,7 +18,7 @@ import { isMountPoint, removeFolder } from './mounts.ts';
 import { createNetwork } from './network.ts';
 import { runQuietly } from '../../util/phase.ts';
 import { smallPool, type ClusterLayout } from './settings.ts';
-import { addStorageServices, createStorage } from './storage.ts';
+import { addStorageServices, createStorage } from './share/gluster/volume.ts';
 import { allocateCluster, supervise } from './up.ts';
 
 export interface DockerFeatures {

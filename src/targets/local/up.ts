@@ -34,7 +34,7 @@ import { unblockReplication } from './replication-block.ts';
 import { retryUnanswered } from './service-logs.ts';
 import { addService, serviceNames, superviseServices } from './services.ts';
 import { daemonNames, masterPorts, planCluster, type ClusterLayout, type LocalSettings } from './settings.ts';
-import { addStorageServices, createStorage, refuseOtherBricks } from './storage.ts';
+import { addStorageServices, createStorage, refuseOtherBricks } from './share/gluster/volume.ts';
 import { addCommandVersion, requireSameVersion } from './versions/running.ts';
 import { commandVersion } from '../../provision/versions/manifest.ts';
 import { versions } from './versions/store.ts';

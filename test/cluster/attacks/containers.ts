@@ -15,7 +15,7 @@ import { hierarchies } from '../../../src/targets/local/cgroups.ts';
 import { servicesFolder } from '../../../src/targets/local/description.ts';
 import { createDiskCheck } from '../../../src/targets/local/disk-guard.ts';
 import { mesosGroup } from '../../../src/targets/local/mesos.ts';
-import { createStorage } from '../../../src/targets/local/storage.ts';
+import { createStorage } from '../../../src/targets/local/share/gluster/volume.ts';
 import { until } from '../../support/deadline.ts';
 import {
   asNobody,

@@ -2,7 +2,7 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { UsageError } from '../../../domain/errors.ts';
 import { clusterPaths, readDescription, readFormerDescription } from '../description.ts';
-import { resolveShareService } from '../share-clients.ts';
+import { resolveShareService } from '../share/gluster/clients.ts';
 import { readClusterFiles } from './cluster-files.ts';
 import { requireRoot } from '../../../util/require-root.ts';
 import { runInteractively } from '../../../util/interactive.ts';

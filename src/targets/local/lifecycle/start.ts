@@ -15,7 +15,7 @@ import { withoutLogins } from '../../../domain/settings/topics/logins.ts';
 import { isOperational, type ClusterStatus } from '../../../domain/monitoring/status.ts';
 import { replaceFile } from '../../../util/files.ts';
 import { alignBootService } from '../boot-service.ts';
-import { brickOf, bricksOf } from '../bricks.ts';
+import { brickOf, bricksOf } from '../share/gluster/bricks.ts';
 import { clusterServices } from '../cluster-services.ts';
 import { readDescription, clusterPaths, servicesFolder, type LocalCluster } from '../description.ts';
 import { checkMachine } from '../host-checks.ts';

@@ -8,7 +8,7 @@ import { RegentError } from '../../../domain/errors.ts';
 import { hint, nameHints } from '../../../domain/hint.ts';
 import { parseInspect, readSettings } from '../../../domain/settings.ts';
 import { agentFolders } from '../agent-mounts.ts';
-import { brickOf, bricksOf } from '../bricks.ts';
+import { brickOf, bricksOf } from '../share/gluster/bricks.ts';
 import { readDescription, clusterPaths, type LocalCluster } from '../description.ts';
 import { arrangeNotebooks, unlinkNotebooks } from '../notebook-dir/link.ts';
 import { notebookMountOf } from '../notebook-dir/mount.ts';

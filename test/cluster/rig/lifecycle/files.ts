@@ -15,7 +15,7 @@ import { agentFolders } from '../../../../src/targets/local/agent-mounts.ts';
 import { fullPartition } from '../../../../src/verify/chaos/cluster.ts';
 import { servicesFolder } from '../../../../src/targets/local/description.ts';
 import { servicePid, startService, stopService } from '../../../../src/targets/local/services.ts';
-import { shareClients } from '../../../../src/targets/local/share-clients.ts';
+import { shareClients } from '../../../../src/targets/local/share/gluster/clients.ts';
 import { slowTest } from '../../../support/extent.ts';
 import { until } from '../../../support/deadline.ts';
 import { installSmallWheel } from '../../../support/small-wheel.ts';

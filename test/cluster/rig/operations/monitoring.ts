@@ -12,7 +12,7 @@ import { ownCertificate } from '../../../../src/adapters/tls/own-certificate.ts'
 import { getMetrics } from '../../../../src/api/routes/monitoring.ts';
 import { readClusterFiles } from '../../../../src/targets/local/access/cluster-files.ts';
 import type { Readiness } from '../../../../src/domain/monitoring/readiness.ts';
-import { brickStates } from '../../../../src/targets/local/bricks.ts';
+import { brickStates } from '../../../../src/targets/local/share/gluster/bricks.ts';
 import { clusterPaths, servicesFolder } from '../../../../src/targets/local/description.ts';
 import { startService, stopService } from '../../../../src/targets/local/services.ts';
 import { rules } from '../../../support/alert-rules.ts';

@@ -21,7 +21,7 @@ import { servicesFolder } from '../../../../src/targets/local/description.ts';
 import { isMountPoint } from '../../../../src/targets/local/mounts.ts';
 import { notebookMountOf } from '../../../../src/targets/local/notebook-dir/mount.ts';
 import { signalService } from '../../../../src/targets/local/services.ts';
-import { shareClients } from '../../../../src/targets/local/share-clients.ts';
+import { shareClients } from '../../../../src/targets/local/share/gluster/clients.ts';
 import { command } from '../../../../src/util/process.ts';
 import { until } from '../../../support/deadline.ts';
 import { slowTest } from '../../../support/extent.ts';

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { isDeepStrictEqual } from 'node:util';
 import { GatewayClient } from '../../../../src/adapters/gateway-client.ts';
 import { readClusterFiles } from '../../../../src/targets/local/access/cluster-files.ts';
-import { brickStates } from '../../../../src/targets/local/bricks.ts';
+import { brickStates } from '../../../../src/targets/local/share/gluster/bricks.ts';
 import { servicesFolder } from '../../../../src/targets/local/description.ts';
 import { startService, stopService } from '../../../../src/targets/local/services.ts';
 import { daemonNames } from '../../../../src/targets/local/settings.ts';

@@ -7,8 +7,8 @@ import type { ShareCache } from '../../../../src/provision/storage.ts';
 import type { LocalCluster } from '../../../../src/targets/local/description.ts';
 import { serviceNames } from '../../../../src/targets/local/services.ts';
 import { planCluster, shareCacheOf, type HostState } from '../../../../src/targets/local/settings.ts';
-import { clientAddresses, resolveShareService } from '../../../../src/targets/local/share-clients.ts';
-import { addStorageServices } from '../../../../src/targets/local/storage.ts';
+import { clientAddresses, resolveShareService } from '../../../../src/targets/local/share/gluster/clients.ts';
+import { addStorageServices } from '../../../../src/targets/local/share/gluster/volume.ts';
 import { trial } from './trial.ts';
 
 const plan = (shareCache?: ShareCache, host: Partial<HostState> = {}): LocalCluster =>

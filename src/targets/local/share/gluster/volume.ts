@@ -1,23 +1,23 @@
 /** The share: a GlusterFS volume with a brick on each of up to three agents, mounted on every agent for its containers. */
 import { existsSync, lstatSync, mkdirSync, readdirSync, readFileSync, renameSync, rmdirSync, rmSync, statfsSync } from 'node:fs';
 import { join } from 'node:path';
-import { MachineError, UsageError } from '../../domain/errors.ts';
-import { hint } from '../../domain/hint.ts';
-import { countOnlineBricks, glusterdPort, volume } from '../../provision/bricks.ts';
-import { accepts } from '../../util/accepts.ts';
-import { chownShare } from '../../provision/owned-folder.ts';
-import { volumeOptions } from '../../provision/storage.ts';
-import { replaceFile, writeDurably, tryRead, tryReadJson } from '../../util/files.ts';
-import { tryCommand, type CommandResult } from '../../util/process.ts';
-import { agentFolders } from './agent-mounts.ts';
+import { MachineError, UsageError } from '../../../../domain/errors.ts';
+import { hint } from '../../../../domain/hint.ts';
+import { countOnlineBricks, glusterdPort, volume } from '../../../../provision/bricks.ts';
+import { accepts } from '../../../../util/accepts.ts';
+import { chownShare } from '../../../../provision/owned-folder.ts';
+import { volumeOptions } from '../../../../provision/storage.ts';
+import { replaceFile, writeDurably, tryRead, tryReadJson } from '../../../../util/files.ts';
+import { tryCommand, type CommandResult } from '../../../../util/process.ts';
+import { agentFolders } from '../../agent-mounts.ts';
 import { brickOf, bricksOf, maxReplica } from './bricks.ts';
-import type { LocalCluster } from './description.ts';
-import { isMountPoint } from './mounts.ts';
-import { terminateProcesses, processesIn, programOf } from './processes.ts';
-import { awaitReady, pollStartup } from './service-logs.ts';
-import { addService, isRunning, servicePid, signalService, startService, stopService } from './services.ts';
-import { clientAddresses, shareClients, type ShareClient } from './share-clients.ts';
-import { succeeds } from '../../util/attempt.ts';
+import type { LocalCluster } from '../../description.ts';
+import { isMountPoint } from '../../mounts.ts';
+import { terminateProcesses, processesIn, programOf } from '../../processes.ts';
+import { awaitReady, pollStartup } from '../../service-logs.ts';
+import { addService, isRunning, servicePid, signalService, startService, stopService } from '../../services.ts';
+import { clientAddresses, shareClients, type ShareClient } from './clients.ts';
+import { succeeds } from '../../../../util/attempt.ts';
 
 /** The volume's configuration, saved once the volume is complete. */
 interface VolumeConfig {
@@ -48,7 +48,7 @@ function diskMib(folder: string): number {
 /** Copies a script to the run folder. Storage services run from a copy, because they outlive the version that started them. */
 function copyScript({ runDir }: LocalCluster, name: string): { readonly path: string; readonly hasChanged: boolean } {
   const path = join(runDir, name);
-  const text = readFileSync(join(import.meta.dirname, '../../provision', name), 'utf8');
+  const text = readFileSync(join(import.meta.dirname, '../../../../provision', name), 'utf8');
   const hasChanged = tryRead(path) !== text;
   if (hasChanged) writeDurably(path, text, 0o644);
   return { path, hasChanged };

@@ -1,10 +1,10 @@
 /** The bricks (replicas) of the shared storage: where they are and whether they are online. */
 import { join } from 'node:path';
-import { brickProcess } from '../../provision/bricks.ts';
-import { accepts } from '../../util/accepts.ts';
-import { agentFolders } from './agent-mounts.ts';
-import type { LocalAgent, LocalCluster } from './description.ts';
-import type { PartState } from '../../domain/monitoring/part-state.ts';
+import { brickProcess } from '../../../../provision/bricks.ts';
+import { accepts } from '../../../../util/accepts.ts';
+import { agentFolders } from '../../agent-mounts.ts';
+import type { LocalAgent, LocalCluster } from '../../description.ts';
+import type { PartState } from '../../../../domain/monitoring/part-state.ts';
 
 /** More than three replicas slow writes down for little gain in safety. */
 export const maxReplica = 3;

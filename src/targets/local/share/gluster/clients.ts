@@ -1,8 +1,8 @@
 /** The GlusterFS clients of a local cluster: one per agent, or with `share-cache` one on the host for all agents. */
-import { bufferOptions, cachedMountOptions, cacheSeconds, mountOptions, staleLimitMs } from '../../provision/storage.ts';
-import { agentFolders } from './agent-mounts.ts';
+import { bufferOptions, cachedMountOptions, cacheSeconds, mountOptions, staleLimitMs } from '../../../../provision/storage.ts';
+import { agentFolders } from '../../agent-mounts.ts';
 import { bricksOf } from './bricks.ts';
-import type { LocalAgent, LocalCluster } from './description.ts';
+import type { LocalAgent, LocalCluster } from '../../description.ts';
 
 /** Leaves a tenth of the limit for the time that an answer takes to reach the cache. */
 const briefCacheSeconds = (0.9 * staleLimitMs) / 1_000;
