@@ -29,6 +29,9 @@ RUN ln -s /opt/regent/regent /usr/local/bin/regent \
     "import { installNeeds } from '/opt/regent/src/provision/needs/install.ts'; await installNeeds({ page: true }, console.error)" \
   && rm -rf /var/tmp/regent /root/.cache
 
+# A new volume takes this mode, which the setting `storage` requires.
+RUN install -d -m 700 /srv/regent
+
 COPY --from=source /opt/container /opt/container
 # The variable overrides a name in a configuration file, so that all commands and the health check find the same cluster.
 ENV LANG=C.UTF-8 REGENT_CACHE=/var/cache/regent REGENT_NAME=regent

@@ -21,9 +21,12 @@ services:
       # REGENT_NOTEBOOK_DIR: /srv/notebooks
       # REGENT_DATA: /srv/datasets
       # REGENT_EGRESS: pypi.org,files.pythonhosted.org
+      ## This keeps the files in the volume `storage`, which is much faster than GlusterFS. Set it before the first start.
+      # REGENT_STORAGE: /srv/regent
     volumes:
-      # This volume holds your notebooks. `docker compose down -v` deletes it.
+      # These two volumes hold your notebooks. `docker compose down -v` deletes them.
       - state:/var/lib/regent
+      - storage:/srv/regent
       - cache:/var/cache/regent
       - logs:/var/log/regent
       ## Create these before you start the container.
@@ -54,5 +57,6 @@ services:
 
 volumes:
   state:
+  storage:
   cache:
   logs:

@@ -1,5 +1,5 @@
 /** Turns the samples of Regent and a baseline into rows. */
-import type { LimitName } from './goals.ts';
+import { withSlack, type LimitName } from './goals.ts';
 import { spread } from './own-cluster.ts';
 import { describeRatio, ratioOf } from './ratio.ts';
 import { takeTurns } from './rounds.ts';
@@ -28,13 +28,14 @@ export interface Workload<Side> {
 /** Builds a row with the cells subject, baseline, Regent and ratio. Both lists have one sample per round. */
 export function comparedRow({ what, unit, limits }: Subject, baseline: readonly number[], samples: readonly number[]): Row {
   const ratio = ratioOf(samples, baseline);
+  const allowed = baseline.map((value) => (limits === undefined ? value : withSlack(limits, value)));
   const theirs = spread(baseline, unit).text;
   const ours = spread(samples, unit).text;
   return {
     what,
     measured: `${ours} against ${theirs}: ${describeRatio(ratio)}`,
     cells: [what, theirs, ours, describeRatio(ratio)],
-    ...(limits !== undefined && { figure: [limits, ratio] }),
+    ...(limits !== undefined && { figure: [limits, ratioOf(samples, allowed)] }),
   };
 }
 

@@ -6,9 +6,10 @@ import { loadJobs, sizes, timeListing } from './everyday/jobs.ts';
 import { withPlainAndCluster, type Servers } from './everyday/plain.ts';
 import { cells, git, listing, packages, saves, smallWrites, sqlite, type Server } from './everyday/workloads.ts';
 import { findLimits } from './goals.ts';
-import { createNotebookDir, inNotebookDir } from './notebook-dir.ts';
+import { createNotebookDir, inNotebookDir, withSetting } from './notebook-dir.ts';
 import { selectParts } from './parts.ts';
 import type { Row } from './run.ts';
+import { createStorageFolder } from './storage-folder.ts';
 
 type Part = (servers: Servers) => Promise<readonly Row[]>;
 
@@ -17,7 +18,7 @@ const onShare =
   (servers) =>
     compare(workload, servers, (key) => findLimits(`everyday.${key}`));
 
-const parts = new Map<string, Part | 'notebook-dir'>([
+const parts = new Map<string, Part | 'notebook-dir' | 'storage'>([
   ['save', onShare(saves)],
   ['cells', onShare(cells)],
   ['git', onShare(git)],
@@ -26,11 +27,12 @@ const parts = new Map<string, Part | 'notebook-dir'>([
   ['listing', onShare(listing)],
   ['expired-cache', afterCacheExpiry],
   ['notebook-dir', 'notebook-dir'],
+  ['storage', 'storage'],
 ]);
 
 export default async function measure(): Promise<readonly Row[]> {
   const selected = selectParts(parts);
-  const shareParts = selected.filter((part) => part !== 'notebook-dir');
+  const shareParts = selected.filter((part) => typeof part !== 'string');
   const rows: Row[] = [];
   if (shareParts.length > 0)
     await withPlainAndCluster([], async (servers) => {
@@ -41,6 +43,13 @@ export default async function measure(): Promise<readonly Row[]> {
     await withPlainAndCluster(['--notebook-dir', folder.path], async (servers) => {
       for (const workload of [saves, git, sqlite, smallWrites])
         rows.push(...inNotebookDir(await compare(workload, servers, (key) => findLimits(`notebook-dir.${key}`))));
+    });
+  }
+  if (selected.includes('storage')) {
+    using folder = createStorageFolder();
+    await withPlainAndCluster(['--storage', folder.path], async (servers) => {
+      for (const workload of [saves, cells, git, sqlite, smallWrites, packages, listing])
+        rows.push(...withSetting('storage', await compare(workload, servers, () => 'storage.everyday')));
     });
   }
   return rows;

@@ -9,6 +9,8 @@ interface Limits {
   readonly unit: string;
   readonly goal?: number;
   readonly guard: number;
+  /** A time within this many milliseconds of the baseline's meets the guard, whatever the ratio. */
+  readonly slackMs?: number;
 }
 
 export const limits = {
@@ -32,6 +34,7 @@ export const limits = {
   'notebook-dir.unpack': { unit: '× plain', goal: 1.5, guard: 1.5 },
   'notebook-dir.pieces': { unit: '× plain', goal: 1.5, guard: 1.5 },
   'notebook-dir.sqlite': { unit: '× plain', goal: 1.5, guard: 1.5 },
+  'storage.everyday': { unit: '× plain, or 15 ms more', goal: 1.5, guard: 1.5, slackMs: 15 },
   // `on` takes about 100 × plain. `1s` must take at most a third of that.
   'small-writes.default': { unit: '× plain', goal: 10, guard: 10 },
   'small-writes.on': { unit: '× plain', goal: 10, guard: 150 },
@@ -72,6 +75,12 @@ export type Figure = readonly [LimitName, number | Ratio];
 
 /** Returns the name if it has limits. */
 export const findLimits = (name: string): LimitName | undefined => (name in limits ? (name as LimitName) : undefined);
+
+/** Raises a short time of the baseline, so that the guard allows the limit's slack. */
+export function withSlack(name: LimitName, baselineMs: number): number {
+  const { guard, slackMs }: Limits = limits[name];
+  return slackMs === undefined ? baselineMs : Math.max(baselineMs, (baselineMs + slackMs) / guard);
+}
 
 /** Places a figure's interval relative to a limit. NaN, as after a run without samples, is beyond every limit. */
 function position(value: number | Ratio, limit: number): 'within' | 'across' | 'beyond' {

@@ -13,10 +13,12 @@ export function createNotebookDir(): Disposable & { readonly path: string } {
   return { path, ...deferCleanup(() => rmSync(path, { recursive: true })) };
 }
 
-/** Marks rows as measured with a folder of the host in place of the share. */
-export function inNotebookDir(rows: readonly Row[]): readonly Row[] {
+export const inNotebookDir = (rows: readonly Row[]): readonly Row[] => withSetting('notebook-dir', rows);
+
+/** Marks rows as measured with a setting. */
+export function withSetting(flag: string, rows: readonly Row[]): readonly Row[] {
   return rows.map((row) => {
-    const what = `${row.what}, with \`notebook-dir\``;
+    const what = `${row.what}, with \`${flag}\``;
     return { ...row, what, ...(row.cells && { cells: row.cells.with(0, what) }) };
   });
 }

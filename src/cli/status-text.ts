@@ -15,7 +15,7 @@ import type { Role, StatusReport, Versions } from '../targets/status/report.ts';
  * @param verbose adds raw state paths, task ids and election timing
  */
 export function statusText(report: StatusReport, verbose: boolean): string {
-  const { status, url, processes, masters, zookeeper, imageMade, deployment, data = [] } = report;
+  const { status, url, processes, masters, zookeeper, imageMade, deployment, share, data = [] } = report;
   const leader = status.containers.find(({ taskId }) => taskId === status.leader);
   const problems = [
     ...report.problems.map(({ message, fix }) => (fix === undefined ? message : `${message}. ${fix}`)),
@@ -43,6 +43,7 @@ export function statusText(report: StatusReport, verbose: boolean): string {
     [
       ...(status.applied === undefined ? [] : [`Size      ${status.size} containers, each with ${resourcesOf(status.applied)}`]),
       ...(status.applied?.egress === undefined ? [] : [`Egress    ${status.applied.egress.replaceAll(',', ', ')}`]),
+      ...(share?.folder == null ? [] : [`Storage   ${share.folder} (one copy, not replicated)`]),
       ...(data.length === 0 ? [] : [`Data      ${data.join(', ')}`]),
       ...rolloutLine(status),
       ...[describeKernelWait(status) ?? []].flat().map((waiting) => `Kernels   ${waiting}`),

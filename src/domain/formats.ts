@@ -16,6 +16,9 @@ const known = { ...formats, ...optionalFormats };
  */
 export const withLogins = (version: number): string => `${version}+logins`;
 
+/** The version of a state folder whose share is a folder of the host. An earlier release would start it on an empty GlusterFS volume. */
+export const withStorage = (version: number): string => `${version}+storage`;
+
 /**
  * Checks the version of a stored format.
  * @param subject names the data in the error, such as `the key file /etc/regent/key`
@@ -23,7 +26,7 @@ export const withLogins = (version: number): string => `${version}+logins`;
  */
 export function requireKnownFormat(kind: keyof typeof known, version: unknown, subject: string): void {
   if (typeof version === 'number' && Number.isInteger(version) && version >= 1 && version <= known[kind]) return;
-  if (version === withLogins(known[kind])) return;
+  if (version === withLogins(known[kind]) || (kind === 'stateFolder' && version === withStorage(known[kind]))) return;
   throw new RegentError(
     'REGENT_UNKNOWN_FORMAT',
     `${subject} has format ${JSON.stringify(version)}, but this release reads only formats 1 to ${known[kind]}`,

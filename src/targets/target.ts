@@ -105,7 +105,7 @@ export interface StopRequest {
   readonly purge: boolean;
   readonly force: boolean;
   /** Called before data is deleted, with the user's folder that a purge spares. It rejects to cancel. */
-  readonly confirmPurge: (name: string, keptFolder?: string) => Promise<void>;
+  readonly confirmPurge: (name: string, keptFolders?: readonly string[]) => Promise<void>;
 }
 
 export interface Stopped {

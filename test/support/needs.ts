@@ -4,7 +4,7 @@ import { logToStderr } from '../../src/provision/image/steps.ts';
 import { installNeeds } from '../../src/provision/needs/install.ts';
 import { backupPrograms, type Needs, type Programs } from '../../src/provision/needs/needs.ts';
 import { missingPrivilege, requirePrivileges } from '../../src/provision/needs/privileges.ts';
-import { clusterPrograms } from '../../src/provision/needs/cluster-host.ts';
+import { clusterPrograms, glusterPrograms } from '../../src/provision/needs/cluster-host.ts';
 import { dataPrograms, zooKeeperPrograms } from '../../src/targets/local/needs.ts';
 
 interface SuiteNeeds extends Pick<Needs, 'programs' | 'page' | 'python'> {
@@ -64,7 +64,7 @@ export async function installTestNeeds(suites: Iterable<string>): Promise<void> 
   if (hasCluster) requirePrivileges(`test ${clusterSuite}`);
   const needs: Needs = {
     programs: {
-      ...(hasCluster && { ...clusterPrograms, mmdebstrap: 'mmdebstrap' }),
+      ...(hasCluster && { ...clusterPrograms, ...glusterPrograms, mmdebstrap: 'mmdebstrap' }),
       ...Object.fromEntries(selected.flatMap(([, { programs = {} }]) => Object.entries(programs))),
     },
     page: hasCluster || selected.some(([, { page }]) => page),

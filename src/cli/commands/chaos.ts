@@ -68,6 +68,7 @@ async function mix(run: ChaosRun, output: Output): Promise<number> {
   const { count, seed } = run;
   let injected = 0;
   const mixed = await injectMix(run, (fault) => output.quiet || output.err(`  ${++injected}/${count} ${fault}\n`));
+  if (!output.quiet) for (const reason of mixed.refused) output.err(`  refused a fault: ${reason}\n`);
   const summary = `mix: ${mixed.faults.length} faults, longest downtime ${mixed.serviceGapMs} ms, healthy after ${mixed.repairedMs} ms`;
   const outcome = mixed.ok ? `Nothing was lost: ${mixed.used.join(', ')}.` : mixed.failed.map((sentence) => `✗ ${sentence}`).join('\n');
   printResult(output, { fault: 'mix', seed, ...mixed }, `${summary}\n${outcome}`);

@@ -26,9 +26,9 @@ export async function stopTarget(target: Target, { purge = false, force = false,
   return 0;
 }
 
-async function confirmPurge(name: string, keptFolder?: string): Promise<void> {
+async function confirmPurge(name: string, keptFolders: readonly string[] = []): Promise<void> {
   if (!process.stdin.isTTY || !process.stderr.isTTY) return;
-  const kept = keptFolder === undefined ? '' : ` The folder "${keptFolder}" stays.`;
+  const kept = keptFolders.map((folder) => ` The folder "${folder}" stays.`).join('');
   if (await confirm(`Delete the cluster ${name} with all its files, etcd keys and tokens?${kept}`)) return;
   throw new RegentError('REGENT_CANCELLED', 'cancelled: nothing was stopped or deleted', {
     next: `To stop the cluster and keep its data, run ${hint('down', name)}.`,

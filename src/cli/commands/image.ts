@@ -8,7 +8,7 @@ import type { Options } from '../../config/options.ts';
 import { printResult, type Output } from '../../util/output.ts';
 import { daysSince } from '../../provision/image/age.ts';
 import { provideNeeds } from '../../provision/needs/needs.ts';
-import { checkHostFor, clusterPrograms } from '../../provision/needs/cluster-host.ts';
+import { checkHostFor, clusterPrograms, sharePrograms } from '../../provision/needs/cluster-host.ts';
 
 type ImageOptions = Options & { readonly config?: string; readonly renew?: boolean };
 
@@ -19,7 +19,7 @@ export async function image(options: ImageOptions, output: Output): Promise<numb
   const packages =
     config === undefined ? defaultPackages : (await import('../../targets/servers/workstation/image.ts')).readImagePackages(config);
   // With the programs too, a later `up` needs no network.
-  await provideNeeds({ programs: clusterPrograms, image: packages, renew }, output);
+  await provideNeeds({ programs: { ...clusterPrograms, ...sharePrograms({ storage: process.env['REGENT_STORAGE'] }) }, image: packages, renew }, output);
   const { tag, path, basePath } = config === undefined ? await provideDefaultImage() : await provideImage(undefined, packages, runQuietly);
   const made = statSync(basePath).mtime;
   printResult(output, { tag, path, made }, `${tag}, ${describeAge(made)}\n${path}`);

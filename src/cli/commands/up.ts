@@ -15,6 +15,7 @@ import { isListed } from '../../domain/egress/rules.ts';
 import { shellQuote } from '../../util/shell.ts';
 import { describeFolder, recordedFolders } from '../../provision/data-folders/folder.ts';
 import { clusterPaths } from '../../targets/local/description.ts';
+import { shareOf } from '../../targets/local/share/share.ts';
 import { checkHostFor } from '../../provision/needs/cluster-host.ts';
 
 export async function up(options: Options, output: Output): Promise<number> {
@@ -50,6 +51,7 @@ function report(
     .map(({ name, address, agent, containerId, taskId }) => ({ name, address, agent, containerId, leader: taskId === status.leader }))
     .sort((a, b) => ((a.name ?? '') < (b.name ?? '') ? -1 : 1));
   const dataFolders = recordedFolders(clusterPaths(local.name));
+  const { folder } = shareOf(local);
   const document = {
     name: local.name,
     jupyterUrl,
@@ -69,7 +71,8 @@ function report(
     ...(etcdRestore === null ? [] : [...describeRestore(etcdRestore), '']),
     `Jupyter    ${jupyterUrl}`,
     ...(local.notebookDir === undefined ? [] : [`Notebooks  ${local.notebookDir.path}`]),
-    ...dataFolders.map((folder) => `Data       ${describeFolder(folder)}`),
+    ...(folder === null ? [] : [`Storage    ${folder}`]),
+    ...dataFolders.map((each) => `Data       ${describeFolder(each)}`),
     ...(inspector === null ? [] : [`Inspector  ${inspector}`]),
     ...(authorityFile === null ? [] : [`CA file    ${authorityFile} (import it into your browser, or pass it to curl --cacert)`]),
     '',

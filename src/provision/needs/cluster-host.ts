@@ -1,4 +1,4 @@
-/** What `up` and `image` need from this host, whatever the settings. */
+/** What `up` and `image` need from this host. */
 import { readFileSync, realpathSync, statSync } from 'node:fs';
 import { basename } from 'node:path';
 import { MachineError } from '../../domain/errors.ts';
@@ -9,7 +9,7 @@ import { requirePrivileges, type Purpose } from './privileges.ts';
 
 /** The free space that `up` requires, for the state and for the cache. */
 export const diskMib = 3072;
-/** The programs that a local cluster runs, and their Debian packages. */
+/** The programs that every local cluster runs, and their Debian packages. */
 export const programPackages: Programs = {
   ip: 'iproute2',
   iptables: 'iptables',
@@ -18,9 +18,6 @@ export const programPackages: Programs = {
   docker: 'docker.io',
   dockerd: 'docker.io',
   containerd: 'containerd',
-  glusterd: 'glusterfs-server',
-  gluster: 'glusterfs-cli',
-  glusterfs: 'glusterfs-client',
   runc: 'runc',
   runsvdir: 'runit',
   svlogd: 'runit',
@@ -37,6 +34,14 @@ export const clusterPrograms: Programs = {
   modprobe: 'kmod',
   ps: 'procps',
 };
+
+export const glusterPrograms: Programs = {
+  glusterd: 'glusterfs-server',
+  gluster: 'glusterfs-cli',
+  glusterfs: 'glusterfs-client',
+};
+/** The further programs that the share needs. */
+export const sharePrograms = ({ storage }: { readonly storage?: unknown }): Programs => (storage === undefined ? glusterPrograms : {});
 
 /** Refuses a host on which an installation would be in vain. @throws {MachineError} */
 export function checkHostFor(command: string, purpose: Purpose = 'cluster'): void {

@@ -10,7 +10,7 @@ import { contains, placeOf } from './place.ts';
 /** Values by the flag or variable that names them. Only absolute paths are checked. */
 type NamedFiles = Readonly<Record<string, unknown>>;
 
-const withAncestors = (path: string): readonly string[] => (path === '/' ? [] : [path, ...withAncestors(dirname(path))]);
+export const withAncestors = (path: string): readonly string[] => (path === '/' ? [] : [path, ...withAncestors(dirname(path))]);
 
 const credentialFiles = (variables: RepositoryAccess['variables']): NamedFiles =>
   Object.fromEntries(fileVariables.map((name) => [name, variables[name]]));

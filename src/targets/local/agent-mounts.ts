@@ -5,7 +5,7 @@
  * A wrapper script creates a new mount namespace for each program, with the same bind mounts. No namespace therefore has to be kept alive
  * or cleaned up, and a program sees every mount that the host has when it starts.
  */
-import { chmodSync, globSync, mkdirSync, statSync } from 'node:fs';
+import { chmodSync, mkdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { writeExecutable, writeIfDifferent } from '../../util/files.ts';
 import { command } from '../../util/process.ts';
@@ -21,7 +21,7 @@ export interface AgentFolders {
   readonly brick: string;
   /** Where the shared storage is mounted. */
   readonly share: string;
-  /** The GlusterFS client's own mount point. The client takes no mount flags, so `share` is a `nosuid,nodev` bind mount of this. */
+  /** The share is mounted here first, and gets `nosuid,nodev`. `share` is a bind mount of this, so it never lacks those flags. */
   readonly rawShare: string;
   /** Script that runs its arguments in the agent's network and with glusterd's private mounts. */
   readonly enterGluster: string;
@@ -69,14 +69,9 @@ export async function createAgentFolders(cluster: LocalCluster, journal: Journal
   for (const agent of cluster.agents) {
     const run = join(cluster.runDir, 'agents', agent.name);
     const folders = agentFolders(cluster, agent);
-    const logs = join(cluster.logDir, `glusterd-${agent.name}`, 'parts');
     const lib = join(run, 'calico-lib');
     const required = [
-      folders.glusterRun,
       lib,
-      logs,
-      folders.glusterState,
-      folders.brick,
       folders.share,
       folders.rawShare,
       folders.endpointStatus,
@@ -97,21 +92,7 @@ export async function createAgentFolders(cluster: LocalCluster, journal: Journal
     const hosts = cluster.agents.map(({ name, address }) => `${address} ${name}\n`);
     writeIfDifferent(join(run, 'hosts'), `127.0.0.1 localhost\n${hosts.join('')}`);
     writeIfDifferent(join(run, 'resolv.conf'), '');
-    const names: readonly Bind[] = [
-      [join(run, 'hosts'), '/etc/hosts'],
-      [join(run, 'resolv.conf'), '/etc/resolv.conf'],
-    ];
-    writeExecutable(join(run, 'gsyncd'), gsyncdStub(cluster.agents.filter((other) => other !== agent)));
-    const gsyncd = gsyncdPaths().map((path): Bind => [join(run, 'gsyncd'), path]);
-    // /run is bound last, because it hides the sources of the other mounts.
-    writeEnter(folders.enterGluster, agent, [
-      ...names,
-      ...gsyncd,
-      [folders.glusterState, '/var/lib/glusterd'],
-      [logs, '/var/log/glusterfs'],
-      [folders.glusterRun, '/run'],
-    ]);
-    const calico: readonly Bind[] = [...names, [folders.calicoRun, '/run/calico'], [lib, '/var/lib/calico']];
+    const calico: readonly Bind[] = [...nameBinds(run), [folders.calicoRun, '/run/calico'], [lib, '/var/lib/calico']];
     writeEnter(folders.enterCalico, agent, calico);
     if (cluster.mesos === 'external') {
       const namespaceFolder = join(run, 'mesos-namespace');
@@ -153,31 +134,12 @@ export function missingMounts(cluster: LocalCluster): readonly string[] {
   ]);
 }
 
-/** The paths of glusterd's geo-replication program. Empty if its Debian package is not installed. */
-function gsyncdPaths(): readonly string[] {
-  return globSync(['/usr/lib/*/glusterfs/gsyncd', '/usr/libexec/glusterfs/gsyncd']);
-}
+export type Bind = readonly [from: string, to: string];
 
-/**
- * A stub for gsyncd. At startup glusterd runs this geo-replication program a dozen times, which costs 2 s for an unused feature.
- *
- * The first run (`--version`) comes after glusterd listens and before it connects to its peers. The stub uses it to wait for the peers,
- * because glusterd retries a failed connection only after 3 s.
- */
-function gsyncdStub(peers: readonly LocalAgent[]): string {
-  const calls = peers.map(({ address }) => `until : >/dev/tcp/${address}/24007; do sleep 0.02; done`).join('; ');
-  return [
-    '#!/bin/sh',
-    '[ "$1" = --version ] || exit 0',
-    ...(calls === '' ? [] : [`timeout 1 bash --norc -c '${calls}' 2>/dev/null`]),
-    'echo gsyncd',
-    '',
-  ].join('\n');
-}
+/** The private files for name resolution, from an agent's run folder. */
+export const nameBinds = (run: string): readonly Bind[] => ['hosts', 'resolv.conf'].map((file) => [join(run, file), `/etc/${file}`]);
 
-type Bind = readonly [from: string, to: string];
-
-function writeEnter(path: string, agent: LocalAgent, binds: readonly Bind[]): void {
+export function writeEnter(path: string, agent: LocalAgent, binds: readonly Bind[]): void {
   writeExecutable(
     path,
     [

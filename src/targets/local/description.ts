@@ -3,7 +3,7 @@ import { mkdirSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import type { EtcdServers } from '../../adapters/calico/datastore.ts';
 import { RegentError } from '../../domain/errors.ts';
-import { formats, requireKnownFormat } from '../../domain/formats.ts';
+import { formats, requireKnownFormat, withStorage } from '../../domain/formats.ts';
 import { isClusterName } from '../../domain/settings.ts';
 import { writeDurably, tryReadJson } from '../../util/files.ts';
 
@@ -43,9 +43,19 @@ export interface NotebookDir {
   readonly identity: string;
 }
 
+/** A folder of the host that holds the share as `share`. */
+export interface StorageFolder {
+  /** The value of the setting. */
+  readonly given: string;
+  /** Without symbolic links. */
+  readonly path: string;
+  /** Where the share's file system is mounted. */
+  readonly mountPoint: string;
+}
+
 export interface LocalCluster {
   /** Version of the state folder, as stored. Use `formatOf`, since earlier releases did not write it. */
-  readonly format?: number;
+  readonly format?: number | string;
   /** Whether the cluster was started from a versioned copy. Absent in earlier releases. */
   readonly isVersioned?: boolean;
   readonly name: string;
@@ -74,6 +84,8 @@ export interface LocalCluster {
   readonly calicoBinDir: string;
   readonly agents: readonly LocalAgent[];
   readonly notebookDir?: NotebookDir;
+  /** Absent with GlusterFS. Use `shareOf`. */
+  readonly storage?: StorageFolder;
   /** Whether all agents use one caching GlusterFS client. Absent if not, as in earlier releases. */
   readonly shareCache?: boolean;
   /** Whether that client caches for less than a second, and holds writes back: `share-cache: 1s`. */
@@ -116,7 +128,7 @@ export function readFormerDescription(name: string): LocalCluster | null {
 }
 
 /** Version of the state folder. Without a stored version, format 1 is recognized by its plain list of infra etcd endpoints. */
-export function formatOf(cluster: LocalCluster): number {
+export function formatOf(cluster: LocalCluster): number | string {
   return cluster.format ?? (Array.isArray(cluster.infraEtcd) ? 1 : 2);
 }
 
@@ -137,9 +149,10 @@ export function parseDescriptionFile(file: string): LocalCluster | null {
 }
 
 export function writeDescription(cluster: LocalCluster): void {
+  const format = cluster.storage === undefined ? formats.stateFolder : withStorage(formats.stateFolder);
   for (const folder of [cluster.runDir, cluster.stateDir]) {
     mkdirSync(folder, { recursive: true });
-    writeDurably(join(folder, 'rig.json'), `${JSON.stringify({ ...cluster, format: formats.stateFolder }, null, 1)}\n`, 0o644);
+    writeDurably(join(folder, 'rig.json'), `${JSON.stringify({ ...cluster, format }, null, 1)}\n`, 0o644);
   }
 }
 

@@ -7,7 +7,7 @@ import { defaultMemoryMib, type Settings } from '../../domain/settings.ts';
 import { checkDisk, checkPrograms, missingPrograms } from '../../provision/checks/host.ts';
 import { error, ok, skipped, warning, type Checks, type Result } from '../../provision/checks/result.ts';
 import { cacheDirectory, nodeImage } from '../../provision/image/image.ts';
-import { clusterPrograms, diskMib, isPodman, programPackages } from '../../provision/needs/cluster-host.ts';
+import { clusterPrograms, diskMib, isPodman, programPackages, sharePrograms } from '../../provision/needs/cluster-host.ts';
 import { existingParent } from '../../util/files.ts';
 import { listenError } from '../../util/ports.ts';
 import { tryCommand } from '../../util/process.ts';
@@ -28,7 +28,7 @@ const kernelAdvice = (modules: string): string =>
   `Run "modprobe -a ${modules}" as root, outside any container. If that fails, boot your distribution's standard kernel.`;
 
 /** The checks of the host, by their released ids. `doctor` reports them all, and `up` runs those without which it cannot start. */
-export function hostChecks({ name, nodes, mem, masters }: Settings): Checks {
+export function hostChecks({ name, nodes, mem, masters, storage }: Settings): Checks {
   const { state } = clusterPaths(name);
   const stateDisk = (folder: string): Result => {
     const result = checkDisk(folder, diskMib);
@@ -56,6 +56,7 @@ export function hostChecks({ name, nodes, mem, masters }: Settings): Checks {
     programs: () =>
       checkPrograms({
         ...clusterPrograms,
+...sharePrograms({ storage }),
         mmdebstrap: 'mmdebstrap',
         ...(masters > 1 && { java: 'default-jre-headless' }),
       }),
@@ -73,11 +74,11 @@ export function hostChecks({ name, nodes, mem, masters }: Settings): Checks {
 }
 
 /** Checks for root, disk space, forwarding and the required programs. It must be quick, because every `up` runs it. */
-export async function checkMachine(stateDir: string): Promise<void> {
+export async function checkMachine(settings: { readonly name: string; readonly storage?: unknown }): Promise<void> {
   if (!isRoot) throw new MachineError('permission denied: a local cluster needs root', { next: 'Run the command with sudo.' });
-  checkDisk(stateDir, 1024);
+  checkDisk(clusterPaths(settings.name).state, 1024);
   checkForwarding();
-  const missing = missingPrograms(Object.keys(programPackages));
+  const missing = missingPrograms(Object.keys({ ...programPackages, ...sharePrograms(settings) }));
   if (missing.length > 0) throw new MachineError(`missing programs: ${missing.join(', ')}`, { next: '`./regent up` installs them.' });
 }
 

@@ -16,7 +16,7 @@ import { machineLock, withLock } from '../../util/lock.ts';
 import { missingSharedFolders, prepareMachine } from './machine.ts';
 import { createNetwork, missingInNetwork } from './network.ts';
 import { mountNotebookDir } from './notebook-dir/mount.ts';
-import { restartUnmountedClients } from './share/gluster/volume.ts';
+import { shareOf } from './share/share.ts';
 
 const checkIntervalMs = 4_000;
 const legacyTables = '/proc/net/ip_tables_names';
@@ -73,7 +73,7 @@ export async function repairHostResources(
       }
       const opened = missing.length > 0 ? await createNetwork(cluster, journal, false) : await ensureFirewallOpen(cluster, journal, false);
       if (missing.length > 0) await createAgentFolders(cluster, journal);
-      const remounted = await restartUnmountedClients(cluster, servicesFolder(cluster), suspects);
+      const remounted = await shareOf(cluster).remount(servicesFolder(cluster), suspects);
       missing.push(...(await mountNotebookDir(cluster)).map((path) => `the mount ${path}`));
       return [
         ...missing.map((resource) => createEvent('host.resource_restored', { resource })),

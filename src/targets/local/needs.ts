@@ -3,7 +3,7 @@ import { isEtcdInstalled } from '../../provision/image/etcd-layer.ts';
 import { cacheDirectory, nodeImage, packagesOf, type NotebookPackages } from '../../provision/image/image.ts';
 import { backupPrograms, type Needs, type Programs } from '../../provision/needs/needs.ts';
 import { zooKeeperJars } from '../../provision/zookeeper.ts';
-import { clusterPrograms } from '../../provision/needs/cluster-host.ts';
+import { clusterPrograms, sharePrograms } from '../../provision/needs/cluster-host.ts';
 import type { ImagePlan } from './lifecycle/start-settings.ts';
 
 export const dataPrograms: Programs = { bindfs: 'bindfs' };
@@ -14,6 +14,7 @@ export function needsToStart(plan: ImagePlan): Needs {
   const { masters, data = [], backupRepository } = plan.settings;
   const programs = {
     ...clusterPrograms,
+    ...sharePrograms(plan.settings),
     ...(masters > 1 && zooKeeperPrograms),
     ...(data.length > 0 && dataPrograms),
     ...(backupRepository !== undefined && backupPrograms),

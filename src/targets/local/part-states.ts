@@ -1,6 +1,6 @@
 /** Probes the current state of the local cluster's masters, agents, ZooKeeper servers and bricks. */
 import { existsSync, readFileSync } from 'node:fs';
-import { brickStates } from './share/gluster/bricks.ts';
+import { shareOf } from './share/share.ts';
 import { masterName } from './control-plane.ts';
 import type { LocalCluster } from './description.ts';
 import { mesosCredentials } from './mesos-credentials.ts';
@@ -13,7 +13,7 @@ const probeTimeoutMs = 1_000;
 export async function partStates(cluster: LocalCluster, kind: PartKind): Promise<readonly PartState[]> {
   switch (kind) {
     case 'brick':
-      return brickStates(cluster);
+      return shareOf(cluster).brickStates();
     case 'master':
       return Promise.all(cluster.masters.map(async (url, k) => ({ role: masterName(k), state: await masterState(cluster, url) })));
     case 'agent':

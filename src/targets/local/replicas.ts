@@ -1,8 +1,10 @@
 import { replicasOf, type Replicas } from '../../domain/jupyter/daemon-report.ts';
-import { brickStates } from './share/gluster/bricks.ts';
+import { shareOf } from './share/share.ts';
 import { readDescription } from './description.ts';
 
 export async function localReplicas(name: string): Promise<Replicas> {
   const cluster = readDescription(name);
-  return cluster === null ? 'unknown' : replicasOf((await brickStates(cluster)).map(({ state }) => state === 'online'));
+  if (cluster === null) return 'unknown';
+  const bricks = await shareOf(cluster).brickStates();
+  return bricks.length === 0 ? null : replicasOf(bricks.map(({ state }) => state === 'online'));
 }

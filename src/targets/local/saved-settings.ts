@@ -24,9 +24,9 @@ export interface SavedSettings {
 
 export const emptySavedSettings: SavedSettings = { settings: {}, addresses: {}, imageInputs: {} };
 
-/** The options of `up`, and two settings that it passes from a file or the environment to the daemon. */
+/** The options of `up`, and one setting that it passes from a file or the environment to the daemon. */
 export const savedSpecs: readonly SettingSpec[] = settingSpecs.filter(
-  ({ flag, commands }) => flag !== 'name' && (commands.includes('up') || flag === 'storage' || flag === 'stall-ms'),
+  ({ flag, commands }) => flag !== 'name' && (commands.includes('up') || flag === 'stall-ms'),
 );
 
 type Folders = Pick<ClusterPaths, 'run' | 'state'>;

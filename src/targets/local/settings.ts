@@ -8,7 +8,7 @@ import { isClusterName } from '../../domain/settings.ts';
 import type { ShareCache } from '../../provision/storage.ts';
 import { isEmbeddedCalico } from '../../provision/calico.ts';
 import { chooseNet, formatNet, parseNet, parseRoutes, type TakenNet } from './addresses.ts';
-import { readFormerDescription, readDescription, clusterPaths, type LocalCluster, type NotebookDir } from './description.ts';
+import { readFormerDescription, readDescription, clusterPaths, type LocalCluster, type NotebookDir, type StorageFolder } from './description.ts';
 import { accessOf } from '../../adapters/calico/datastore.ts';
 import { infraEtcdOf } from './infra-etcd.ts';
 import { savedSettingsFile } from './saved-settings.ts';
@@ -40,6 +40,8 @@ export interface LocalSettings {
   readonly egressMode?: 'routed' | 'proxy' | undefined;
   /** A cluster that is up keeps the one that it has. */
   readonly notebookDir?: NotebookDir | undefined;
+  /** Default: GlusterFS. A cluster that is up keeps the share that it has. */
+  readonly storage?: StorageFolder | undefined;
   /** The number of standby daemons. Default: 0. */
   readonly standbys?: number;
   /** Resources that each agent offers. */
@@ -61,6 +63,7 @@ export type ClusterLayout = Pick<
   | 'shareCache'
   | 'egressMode'
   | 'notebookDir'
+  | 'storage'
 >;
 
 /** The service names of the cluster's daemons. Any of them may be the active one. */
@@ -110,7 +113,7 @@ export function planCluster(
   const hostAddress = formatAddress(base + 1);
   const masters = masterPorts(settings).map((port) => `http://${hostAddress}:${port}`);
   const zookeeper = settings.mesos === 'embedded' && masters.length > 1 ? zooKeeperServers(hostAddress) : [];
-  const { notebookDir } = standing ?? settings;
+  const { notebookDir, storage } = standing ?? settings;
   const previous = standing ?? former;
   const egressMode = settings.egressMode ?? (previous === null && !hasData ? 'routed' : previous?.egressMode);
   const shareCache = settings.shareCache ?? (previous === null && !hasData ? 'buffered' : shareCacheOf(previous));
@@ -121,6 +124,7 @@ export function planCluster(
     ...(egressMode === 'routed' && { egressMode }),
     ...(shareCache === 'buffered' && { isBuffered: true }),
     ...(notebookDir !== undefined && { notebookDir }),
+    ...(storage !== undefined && { storage }),
     name: settings.name,
     runDir: run,
     stateDir: state,

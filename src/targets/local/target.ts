@@ -12,8 +12,12 @@ export function localTarget(name: string): Target {
   return {
     connect,
     async connectForBackup(repository, files) {
-      const { notebookDir } = readClusterFiles(name).cluster;
-      if (notebookDir !== undefined) (await import('../host-folders/named-files.ts')).refuseRepository(notebookDir.path, repository, files);
+      const { cluster } = readClusterFiles(name);
+      const { notebookDir } = cluster;
+      const { refuseRepository } = await import('../host-folders/named-files.ts');
+      const { folder } = (await import('./share/share.ts')).shareOf(cluster);
+      if (folder !== null) (await import('./share/choose-folder.ts')).checkAsStorage(() => refuseRepository(folder, repository, files));
+      if (notebookDir !== undefined) refuseRepository(notebookDir.path, repository, files);
       (await import('./data-folders.ts')).refuseInDataFolders(name, { repository: repository.location, ...files });
       return await connect();
     },

@@ -6,6 +6,7 @@ import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { MachineError } from '../../domain/errors.ts';
+import type { Settings } from '../../domain/settings.ts';
 import { command, tryCommand } from '../../util/process.ts';
 import { agentFolders, createAgentFolders } from './agent-mounts.ts';
 import { isBridgeOpen } from './bridge-probe.ts';
@@ -18,7 +19,7 @@ import { isMountPoint, removeFolder } from './mounts.ts';
 import { createNetwork } from './network.ts';
 import { runQuietly } from '../../util/phase.ts';
 import { smallPool, type ClusterLayout } from './settings.ts';
-import { addStorageServices, createStorage } from './share/gluster/volume.ts';
+import { shareOf } from './share/share.ts';
 import { allocateCluster, supervise } from './up.ts';
 
 export interface DockerFeatures {
@@ -40,8 +41,9 @@ export class TrialCluster {
   }
 
   /** Removes the trial cluster afterwards, also after a failure. Its state is on the disk that the cluster `name` uses. */
-  static run<T>(name: string, use: (trial: TrialCluster) => Promise<T>): Promise<T> {
+  static run<T>({ name, storage }: Settings, use: (trial: TrialCluster) => Promise<T>): Promise<T> {
     const trialName = `doctor-${createHash('sha256').update(name).digest('hex').slice(0, 12)}`;
+    const { state } = clusterPaths(trialName);
     const layout: ClusterLayout = {
       name: trialName,
       agents: 2,
@@ -49,8 +51,9 @@ export class TrialCluster {
       mesos: 'embedded',
       calicoBinDir: '',
       imageTag: '',
+      // A trial never writes to the user's folder.
+      storage: storage === undefined ? undefined : { given: state, path: state, mountPoint: '/' },
     };
-    const { state } = clusterPaths(trialName);
     const onClusterDisk = join(clusterPaths(name).state, '.doctor');
     const remove = async (): Promise<void> => {
       await removeClusterLocked(trialName, { purge: true, phase: runQuietly });
@@ -64,8 +67,9 @@ export class TrialCluster {
     return withLock(trialName, lockWaitMs, async () => {
       if (existsSync(state)) await remove();
       try {
+        mkdirSync(state, { recursive: true });
         if (isMountPoint(clusterPaths(name).state)) {
-          for (const folder of [onClusterDisk, state]) mkdirSync(folder, { recursive: true });
+          mkdirSync(onClusterDisk, { recursive: true });
           await command('mount', ['--bind', '--make-private', onClusterDisk, state]);
         }
         const { cluster } = await withLock(machineLock, 20_000, () => allocateCluster(layout));
@@ -85,16 +89,18 @@ export class TrialCluster {
     });
   }
 
-  /** Starts the supervisor and GlusterFS, and writes a file. */
-  async share(): Promise<void> {
+  /** Starts the supervisor and the share, and writes a file. Resolves to the share's title. */
+  async share(): Promise<string> {
     const cluster = this.#cluster;
+const share = shareOf(cluster);
     await createAgentFolders(cluster, journalOf(cluster.name));
     await supervise(cluster, (services) => {
       addDockerServices(cluster, services);
-      addStorageServices(cluster, services);
+      share.addServices(services);
     });
-    await createStorage(cluster, servicesFolder(cluster));
+    await share.start(servicesFolder(cluster));
     for (const agent of cluster.agents) writeFileSync(join(agentFolders(cluster, agent).share, agent.name), content);
+return share.title;
   }
 
   /** Starts Docker, and reads the file in a container with the limits of a real one. The container borrows the host's /usr. */

@@ -34,7 +34,7 @@ import { unblockReplication } from './replication-block.ts';
 import { retryUnanswered } from './service-logs.ts';
 import { addService, serviceNames, superviseServices } from './services.ts';
 import { daemonNames, masterPorts, planCluster, type ClusterLayout, type LocalSettings } from './settings.ts';
-import { addStorageServices, createStorage, refuseOtherBricks } from './share/gluster/volume.ts';
+import { shareOf } from './share/share.ts';
 import { addCommandVersion, requireSameVersion } from './versions/running.ts';
 import { commandVersion } from '../../provision/versions/manifest.ts';
 import { versions } from './versions/store.ts';
@@ -80,8 +80,9 @@ async function createCluster(settings: LocalSettings, phase: Phase, warn: (sente
     return claimed;
   });
   const services = servicesFolder(cluster);
+  const share = shareOf(cluster);
   await Promise.all([
-    phase('shared storage (GlusterFS)', () => createStorage(cluster, services)),
+    phase(`shared storage (${share.title})`, () => share.start(services)),
     phase('Docker engine and node image', async () => {
       await startDocker(cluster, services);
       if (nothingRan) await dropOutdatedImage(cluster, settings.imageTag, settings.imagePath);
@@ -122,9 +123,9 @@ async function prepare(settings: LocalSettings): Promise<void> {
   if (settings.isVersioned === true) requireSameVersion(name);
   const keyFile = join(clusterPaths(name).state, 'key');
   if (existsSync(keyFile)) readKeyFile(keyFile);
-  await checkMachine(`/var/lib/regent/${name}`);
+  await checkMachine(settings);
   if (settings.mesos === 'embedded' && (settings.masters ?? 1) > 1) checkZooKeeper();
-  refuseOtherBricks(planCluster(settings));
+  shareOf(planCluster(settings)).check();
   if (clusterPids(name).length === 0) {
     markAllStopped(name);
     // After a reboot /run is empty, but its journal is still open, and Mesos and Docker remember their containers.
@@ -143,6 +144,7 @@ export async function allocateCluster(settings: ClusterLayout): Promise<{ cluste
   prepareMachine();
   const cluster = planCluster(settings);
   if (cluster.notebookDir !== undefined) refuseClaimed(cluster.name, cluster.notebookDir);
+  shareOf(cluster).claim();
   const journal = journalOf(cluster.name);
   journal.note({ kind: 'folder', path: cluster.stateDir, keep: true });
   for (const path of [cluster.runDir, cluster.logDir]) journal.note({ kind: 'folder', path });
@@ -176,7 +178,7 @@ export async function supervise(cluster: LocalCluster, add: (services: string) =
 function addServices(cluster: LocalCluster, services: string, settings: LocalSettings): void {
   addDockerServices(cluster, services);
   addControlPlaneServices(cluster, services, settings);
-  addStorageServices(cluster, services);
+  shareOf(cluster).addServices(services);
   // The supervisor scans for new folders only every 5 s, so create placeholders now. Their scripts are written later.
   for (const name of [...daemonNames(settings.standbys), 'gateway']) reserveService(cluster, services, name);
 }

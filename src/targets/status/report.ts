@@ -20,6 +20,8 @@ export interface StatusReport {
   readonly imageMade: Date | null;
   readonly versions?: Versions;
   readonly deployment?: DeploymentStatus;
+  /** The share of a local cluster. `folder` is `null` for GlusterFS. */
+  readonly share?: { readonly copies: number; readonly folder: string | null };
   /** The entries of the setting `data`. */
   readonly data?: readonly string[];
   /** Problems of the host, which the daemon may not have noticed. */

@@ -35,6 +35,8 @@ const pollIntervalMs = 500;
 export interface MixResult {
   /** Descriptions of the faults, in injection order. */
   readonly faults: readonly string[];
+  /** Why faults that were drawn do not apply to this cluster. */
+  readonly refused: readonly string[];
   /** One summary per workload. */
   readonly used: readonly string[];
   /** Longest time without a successful response at the cluster's URL. */
@@ -68,6 +70,7 @@ export async function runMix(
         next: "No fault was injected. Check `./regent status` and the host's load.",
       });
     const injected: string[] = [];
+    const refused: string[] = [];
     const recoveries: Promise<readonly string[]>[] = [];
     let possible = [...memberFaults, ...otherFaults];
     let lastMemberFault: InjectedFault | undefined;
@@ -82,7 +85,9 @@ export async function runMix(
       const done = await fault.inject({ ...context, isOverlapping: true }).catch((error: unknown) => {
         if (!(error instanceof RegentError)) throw error;
         // REGENT_CHAOS means that the fault does not apply, for example with a single master. Other errors are transient.
-        if (error.code === 'REGENT_CHAOS') possible = possible.filter((other) => other !== fault);
+        if (error.code !== 'REGENT_CHAOS') return null;
+possible = possible.filter((other) => other !== fault);
+refused.push(error.message);
         return null;
       });
       if (done === null) continue;
@@ -112,6 +117,7 @@ export async function runMix(
     const violations = [...failed, ...(isRepaired ? [] : last), ...results.flatMap((result) => result.violations)];
     return {
       faults: injected,
+refused,
       used: results.map(({ did }) => did),
       serviceGapMs: Math.round(watch.stop().gapMs),
       repairedMs,

@@ -129,7 +129,7 @@ export const networkFaults = {
     inject: (context) =>
       cutOffLeader(context, {
         cut: fullPartition,
-        did: (taskId, agent) => `the machine of ${agent} is lost, with its Mesos agent, its brick and the leader ${taskId}`,
+        did: (taskId, agent) => `the machine of ${agent} is lost, with its services and the leader ${taskId}`,
         // In a mix of faults, the host often returns before Mesos marks it unreachable.
         until: context.isOverlapping === undefined ? awaitReplacement : context.pick([skipWait, skipWait, awaitUnreachable]),
         effect: (taskId) => ({ kind: 'leaderDied', taskId }),

@@ -29,6 +29,7 @@ export const killBrick: Fault = {
   changesLeader: false,
   async inject(context) {
     const bricks = await context.cluster.parts.states('brick');
+    if (bricks.length === 0) throw new RegentError('REGENT_CHAOS', 'the share is a single folder, so it has no brick to kill');
     // Without a quorum, killing bricks in turn could split-brain the user's own files.
     if (bricks.length < minReplicasForQuorum) throw new RegentError('REGENT_CHAOS', 'the shared storage has no replica to spare');
     if (bricks.some(({ state }) => state !== 'online')) throw new RegentError('REGENT_BUSY', 'a brick is still offline');

@@ -15,6 +15,7 @@ import { useCluster, useClusterWithFolderAndLogins } from './cluster.ts';
 import { notificationTests } from './notifications.ts';
 import { applyTests, notebookDirTests, quorumLossTests, scheduledJobTests } from './operations.ts';
 import { secretTests } from './secrets.ts';
+import { storageTests } from './storage.ts';
 import { releaseTests, upgradeTests } from './upgrade.ts';
 
 function attacks(): void {
@@ -44,4 +45,5 @@ describe('the local journey', () => {
   step('local/database', hostDatabaseTests, useClusterWithFolderAndLogins);
   step('local/logins', loginTests, useClusterWithFolderAndLogins);
   step('local/attacks', attacks, useClusterWithFolderAndLogins);
+  step('local/storage', storageTests);
 });

@@ -106,7 +106,7 @@ describe('Docker Compose', { skip: process.getuid?.() !== 0 && 'needs root' }, (
     before(async () => {
       formerVersion = await version();
       await sh(`echo '// A newer version.' >>src/cli/main.ts
-        sed -Ei 's/# (REGENT_|- |command:)/\\1/; s/(REGENT_EGRESS:) [a-z.,]+/\\1 web:8000/' compose.yaml
+        sed -Ei '/REGENT_STORAGE/d; s/# (REGENT_|- |command:)/\\1/; s/(REGENT_EGRESS:) [a-z.,]+/\\1 web:8000/' compose.yaml
         mkdir ~/notebooks ~/datasets
         echo 1,2 >~/datasets/sales.csv
         echo 'timezone: Asia/Shanghai' >regent.yaml`);
@@ -132,6 +132,15 @@ describe('Docker Compose', { skip: process.getuid?.() !== 0 && 'needs root' }, (
       const get = (port: number): Promise<string> => regent(`ssh regent-1 -- curl -fsS --retry 2 --retry-all-errors http://web:${port}`);
       assert.match(await get(8000), /^reached$/m);
       await assert.rejects(get(8001), /curl: \(7\)/);
+    });
+
+    test('with REGENT_STORAGE, a new cluster keeps its files in that volume across a new container', async () => {
+      await sh(`docker compose down; docker volume rm regent_state
+        sed -i 's|{REGENT_NAME|{REGENT_STORAGE: /srv/regent, REGENT_NAME|' compose.override.yaml`);
+      assert.match(await up(), /^Storage +\/srv\/regent\/share$/m);
+      await regent(`ssh regent-1 -- 'echo kept >/shared/home/kept.txt'`);
+      await up('--force-recreate');
+      assert.equal(await sh('docker compose exec -T regent cat /srv/regent/share/home/kept.txt'), 'kept\n');
     });
 
     test("down -v removes Regent's volumes and nothing else", async () => {

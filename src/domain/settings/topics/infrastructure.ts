@@ -85,9 +85,9 @@ export const infrastructureSettings = topic('Mesos, Calico and storage:', [
   setting('keyFile', path(), { help: "the key that the cluster's secrets are encrypted with (mode 0600)", commands: ['run', 'gateway'] }),
   setting('storage', matching(/^\//), {
     placeholder: 'PATH',
-    help: "the folder on each agent that holds the shared storage as `share`; an agent's attribute `storage` overrides it",
+    help: "a folder that holds the share as `share`, instead of GlusterFS; with `run`, an agent's attribute `storage` overrides it",
     allowed: 'an absolute path',
-    commands: ['run'],
+    commands: ['up', 'run', 'rig'],
   }),
   setting('shareCache', withAliases(oneOf('buffered', 'on', 'off', '1s'), { ...offAliases, true: 'on', yes: 'on' }), {
     help: 'how the share is cached (default: buffered for a new local cluster, 1s for a new deployment, otherwise unchanged)',

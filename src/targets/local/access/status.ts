@@ -6,6 +6,7 @@ import { createEtcdJsonClient } from '../../../adapters/clients/etcd-json.ts';
 import { clusterPaths, servicesFolder, type LocalCluster } from '../description.ts';
 import { partStates } from '../part-states.ts';
 import { daemonServices, serviceNames, servicePid } from '../services.ts';
+import { shareOf } from '../share/share.ts';
 import { storageProblems } from '../storage-health.ts';
 import { readClusterFiles, socketPath } from './cluster-files.ts';
 import type { Problem, StatusReport } from '../../status/report.ts';
@@ -38,6 +39,7 @@ export async function localStatus(name: string): Promise<StatusReport> {
       .catch(() => null),
     storageProblems(cluster),
   ]);
+  const { copies, folder } = shareOf(cluster);
   return {
     status,
     url: labUrlOfConfig(settings),
@@ -46,6 +48,7 @@ export async function localStatus(name: string): Promise<StatusReport> {
     zookeeper,
     imageMade,
     versions: { version: runningVersion(name), commandVersion: commandVersion(), upgradingTo: readUpgradeRecord(name)?.to },
+    share: { copies, folder },
     data: recordedEntries(clusterPaths(name)),
     problems: [
       ...problemsOf(processes, { path: cluster.stateDir, freeMib: freeMibAt(cluster.stateDir) }, imageMade),

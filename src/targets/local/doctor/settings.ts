@@ -7,6 +7,7 @@ import { readDescription } from '../description.ts';
 import { chooseNotebookDir } from '../notebook-dir/choose.ts';
 import { limitationsOf, nestedMountWarnings, notebookDirWarnings } from '../notebook-dir/mount.ts';
 import { checkPool, masterPorts } from '../settings.ts';
+import { chooseStorage, sharePath } from '../share/choose-folder.ts';
 import { configPath } from '../access/cluster-files.ts';
 import type { Output } from '../../../util/output.ts';
 import { planStart } from '../lifecycle/start-plan.ts';
@@ -34,7 +35,7 @@ export async function examineLocalCluster(given: Settings, options: Options, out
   const agents = await examineAgents({ ...settings, containerizer }, { cgroupVersion: hostCgroupVersion(), hasExecutorWrapper: true });
   const findings = [...(await runChecks(checks)), ...agents];
   if (options['trial'] === false || isStarted(given.name)) return findings;
-  return [...findings, ...(await runTrial(given.name, findings))];
+  return [...findings, ...(await runTrial(settings, findings))];
 }
 
 function localClusterChecks(given: Settings, options: Options, output: Output): { readonly settings: Settings; readonly checks: Checks } {
@@ -60,6 +61,11 @@ function localClusterChecks(given: Settings, options: Options, output: Output): 
     ...sharedChecks(settings),
     sso: () => checkSso(settings, url),
     'notebook-dir': () => checkFolder(settings, isFolderNamed),
+    storage: async () => {
+      if (settings.storage !== undefined && !isRoot) return needsRoot;
+      const storage = await chooseStorage(settings, options['config']);
+      return storage === undefined ? null : ok(`one copy of the files, in "${sharePath(storage)}"`);
+    },
     data: async () => {
       if (settings.data === undefined) return null;
       return isRoot ? ok((await chooseDataFolders(settings, [], { config: options['config'] })).map(describeFolder).join(', ')) : needsRoot;

@@ -1,7 +1,8 @@
 /** The checks that run a temporary cluster. */
 import { readFileSync } from 'node:fs';
+import type { Settings } from '../../../domain/settings.ts';
 import { missingPrograms } from '../../../provision/checks/host.ts';
-import { programPackages } from '../../../provision/needs/cluster-host.ts';
+import { programPackages, sharePrograms } from '../../../provision/needs/cluster-host.ts';
 import { isRoot, needsRoot } from '../host-checks.ts';
 import { TrialCluster, type DockerFeatures } from '../trial-cluster.ts';
 import { error, failure, ok, runChecks, skipped, warning, type Finding, type Result } from '../../../provision/checks/result.ts';
@@ -11,15 +12,15 @@ const prerequisites = ['cpu', 'state-disk', 'programs', 'docker', 'forwarding', 
 const signals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 
 /** @param earlier the findings of the other checks */
-export async function runTrial(name: string, earlier: readonly Finding[]): Promise<readonly Finding[]> {
-  const obstacle = obstacleOf(earlier);
+export async function runTrial(settings: Settings, earlier: readonly Finding[]): Promise<readonly Finding[]> {
+  const obstacle = obstacleOf(settings, earlier);
   if (obstacle !== null) return [{ id: 'trial', ...obstacle }];
   // A signal takes effect after the trial cluster is removed.
   let received: NodeJS.Signals | undefined;
   const defer = (signal: NodeJS.Signals): void => void (received = signal);
   for (const signal of signals) process.on(signal, defer);
   try {
-    return await TrialCluster.run(name, (trial) => tryInOrder(trial, () => received !== undefined));
+    return await TrialCluster.run(settings, (trial) => tryInOrder(trial, () => received !== undefined));
   } catch (cause) {
     return [{ id: 'trial', ...failure(cause) }];
   } finally {
@@ -28,18 +29,18 @@ export async function runTrial(name: string, earlier: readonly Finding[]): Promi
   }
 }
 
-function obstacleOf(earlier: readonly Finding[]): Result | null {
+function obstacleOf(settings: Settings, earlier: readonly Finding[]): Result | null {
   if (!isRoot) return needsRoot;
   const failed = earlier.find(({ id, status }) => status === 'error' && prerequisites.includes(id));
   if (failed !== undefined) return skipped(`no trial cluster, because of the error in ${failed.id}`, 'Fix it, then repeat this command.');
-  if (missingPrograms(Object.keys(programPackages)).length === 0) return null;
+  if (missingPrograms(Object.keys({ ...programPackages, ...sharePrograms(settings) })).length === 0) return null;
   return skipped('no trial cluster without the missing programs', '`./regent image` installs them. Then repeat this command.');
 }
 
 async function tryInOrder(trial: TrialCluster, isInterrupted: () => boolean): Promise<readonly Finding[]> {
   const steps = {
     'trial-network': async () => ok((await trial.connect()).length === 0 ? 'agents connect' : 'agents connect through the firewall'),
-    'trial-storage': () => trial.share().then(() => ok('runit starts services, and GlusterFS stores a file')),
+    'trial-storage': async () => ok(`runit starts services, and ${await trial.share()} stores a file`),
     'trial-container': async () => rateDocker(await trial.runContainer()),
   };
   const findings: Finding[] = [];

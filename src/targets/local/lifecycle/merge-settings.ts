@@ -66,7 +66,7 @@ export function mergeSettings(
 }
 
 /** The option that drops each saved setting, by flag. */
-function droppedBy({ reset, unset, tls }: Readonly<Record<string, unknown>>): ReadonlyMap<string, string> {
+export function droppedBy({ reset, unset, tls }: Readonly<Record<string, unknown>>): ReadonlyMap<string, string> {
   const flags = savedSpecs.map(({ flag }) => flag);
   const named = typeof unset === 'string' ? unset.split(',').map((flag) => flag.trim()) : [];
   const unknown = named.find((flag) => !flags.includes(flag));

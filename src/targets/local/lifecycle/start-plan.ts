@@ -21,7 +21,8 @@ import { refuseNamedFiles } from '../../host-folders/named-files.ts';
 import { refuseNeighbourPorts } from '../neighbour-ports.ts';
 import { restoreRecordPath } from '../restore/record.ts';
 import { shareCacheOf } from '../settings.ts';
-import { howToChange, mergeSettings, type MergedSettings } from './merge-settings.ts';
+import { mergeKeepingStorage } from '../share/setting.ts';
+import { howToChange, type MergedSettings } from './merge-settings.ts';
 import type { Output } from '../../../util/output.ts';
 import { imageArchive } from '../../../provision/image/provide.ts';
 import { sourcesOf } from '../../../config/sources.ts';
@@ -53,7 +54,7 @@ export function planStart(options: Readonly<Record<string, unknown>>, output: Ou
   const running = afterStop || clusterPids(name).length === 0 ? null : readDescription(name);
   const config = running === null ? null : readConfig(name);
   const saved = readSaved(name, cluster, options['reset'] === true);
-  const merged = mergeSettings(sources, options, { saved: saved.settings, running: valuesInEffect(running, config) });
+  const merged = mergeKeepingStorage(sources, options, { saved: saved.settings, running: valuesInEffect(running, config) }, cluster);
   if (merged.settings.notebookDir !== undefined) refuseNamedFiles(merged.settings.notebookDir, merged.settings, options['config']);
   if (cluster !== null)
     requireOpenableHostPorts({ ...merged.settings, egressMode: merged.settings.egressMode ?? cluster.egressMode ?? 'proxy' });

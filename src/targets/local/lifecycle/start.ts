@@ -15,7 +15,8 @@ import { withoutLogins } from '../../../domain/settings/topics/logins.ts';
 import { isOperational, type ClusterStatus } from '../../../domain/monitoring/status.ts';
 import { replaceFile } from '../../../util/files.ts';
 import { alignBootService } from '../boot-service.ts';
-import { brickOf, bricksOf } from '../share/gluster/bricks.ts';
+import { storageToStart } from '../share/choose-folder.ts';
+import { shareOf } from '../share/share.ts';
 import { clusterServices } from '../cluster-services.ts';
 import { readDescription, clusterPaths, servicesFolder, type LocalCluster } from '../description.ts';
 import { checkMachine } from '../host-checks.ts';
@@ -89,8 +90,9 @@ export async function startCluster(
   // A saved file that has since been lost fails the notifications, but not the cluster.
   if (settings.notify !== undefined && 'notify' in plan.explicit && !('notify' in plan.inherited)) await readNotifyConfig(settings.notify);
   await checkSettings(settings);
+  const storage = await storageToStart(plan.settings, options['config']);
   await provideNeeds(needsToStart(plan), output);
-  await checkMachine(clusterPaths(name).state);
+  await checkMachine(settings);
   const notebookDir = await notebookDirToStart(plan, warn);
   const dataFolders = await checkDataFolders(plan, options['config']);
   const existing = readDescription(name);
@@ -106,7 +108,7 @@ export async function startCluster(
     settings.electionMs === 'auto' && settings.stallMs === undefined
       ? measureStalls(clusterPaths(name).state, settings.etcdFsync === 'always')
       : null;
-  const wanted = { ...(await localSettings(plan, phases, warn)), notebookDir };
+  const wanted = { ...(await localSettings(plan, phases, warn)), notebookDir, storage };
   const cluster = await provisionCluster(wanted, phases, warn);
   await beforeDaemon?.(cluster);
   await showDataFolders(cluster, dataFolders);
@@ -117,6 +119,7 @@ export async function startCluster(
       : await phases('Mesos agents', () => joinMesos(cluster, readMesosAccess({ ...settings, mesos }), settings.containerizer));
   const infra = infraEtcdOf(cluster, 'daemon');
   const own = mesosCredentials(cluster.runDir);
+  const { bricks } = shareOf(cluster);
   const daemonSettings: Settings = {
     ...settings,
     ...(hasOwnCertificate(settings) && certificateFor(settings)),
@@ -142,7 +145,7 @@ export async function startCluster(
     egressMode: cluster.egressMode,
     notebookDir: cluster.notebookDir?.given,
     ...(settings.logins !== true && withoutLogins),
-    storageBricks: bricksOf(cluster).map((agent) => brickOf(cluster, agent)),
+    storageBricks: bricks.length === 0 ? undefined : bricks,
     stallMs: stalls === null ? settings.stallMs : stalls(),
   };
   savePlan({ ...plan, addresses: { listen: daemonSettings.listen, inspect: daemonSettings.inspect } });
@@ -164,7 +167,7 @@ export async function startCluster(
 /** Checks the settings' files and the machine, and changes nothing. */
 export async function checkStart(settings: Settings): Promise<void> {
   await checkSettings(settings);
-  await checkMachine(clusterPaths(settings.name).state);
+  await checkMachine(settings);
 }
 
 async function checkSettings(settings: Settings): Promise<void> {

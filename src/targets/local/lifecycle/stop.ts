@@ -19,6 +19,7 @@ import { requestInfraEtcdCheck } from '../infra-etcd-snapshot.ts';
 import { upkeepLockWaitMs, withLock } from '../../../util/lock.ts';
 import { blockReplication, containerPids, unblockReplication } from '../replication-block.ts';
 import { isRunning } from '../services.ts';
+import { shareOf } from '../share/share.ts';
 import { keyPath, readConfig } from '../access/cluster-files.ts';
 import { takeFinalSnapshot } from '../final-snapshot/final-snapshot.ts';
 import { openMembers } from '../final-snapshot/members.ts';
@@ -115,13 +116,17 @@ async function stopFramework(cluster: LocalCluster, force: boolean): Promise<voi
 export async function stopOnRequest(name: string, { purge, force, confirmPurge }: StopRequest, output: Output): Promise<Stopped> {
   requireRoot();
   requireKnownState(name);
-  const folder = readFormerDescription(name)?.notebookDir?.path;
+  const cluster = readFormerDescription(name);
+  const folder = cluster?.notebookDir?.path;
+  const share = cluster && shareOf(cluster).folder;
   const dataFolders = recordedFolders(clusterPaths(name));
-  if (purge && existsSync(clusterPaths(name).state)) await confirmPurge(name, folder);
+  if (purge && existsSync(clusterPaths(name).state)) await confirmPurge(name, [share ?? [], folder ?? []].flat());
   exitOnInterrupt(output.err, `Run ${hint(purge ? 'down --purge' : 'down', name)} to finish.`);
   const { removed, kept, snapshot } = await stopCluster(name, { purge, force }, output);
+  const deleted = share === null ? `${folder === undefined ? 'files' : 'home folder, history'}, etcd keys` : 'tokens, secrets';
   const notes = [
-    ...(purge && removed ? [`Its ${folder === undefined ? 'files' : 'home folder, history'}, etcd keys and settings are deleted.`] : []),
+    ...(purge && removed ? [`Its ${deleted} and settings are deleted.`] : []),
+    ...(share === null ? [] : [`The folder "${share}" stays as it is, with the files and the etcd snapshots.`]),
     ...(folder === undefined ? [] : [`Your files in "${folder}" stay as they are.`]),
     ...(purge ? dataFolders.map(({ given }) => `The data folder "${given}" stays as it is.`) : []),
     ...(isBootServiceInstalled(name) ? [`It starts again at the next boot, unless you run ${hint('service uninstall', name)}.`] : []),

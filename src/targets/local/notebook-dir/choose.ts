@@ -7,7 +7,7 @@ import { attempt } from '../../../util/attempt.ts';
 import { tryRead } from '../../../util/files.ts';
 import { installationRoot } from '../../../util/installation.ts';
 import { isUserMountPath, readFormerDescription, stateRoot, type NotebookDir } from '../description.ts';
-import { mounts } from '../mounts.ts';
+import { mounts, type Mount } from '../../host-folders/mount-table.ts';
 import { otherClusters } from '../settings.ts';
 import { readOtherGroups } from './groups.ts';
 import { identityOf, isMountable, requireMountable } from './mount.ts';
@@ -48,13 +48,7 @@ export async function chooseNotebookDir(settings: Settings, isNamed: boolean): P
   const accounts = await readAccounts(uid);
   refuseLocation(place, accounts);
   refuseOwner(path, status);
-  if (!fileSystems.test(mount.type))
-    refuse(
-      path,
-      `is on ${mount.type}, which may lack owners, locks or atomic saves`,
-      'Use a local file system such as ext4, XFS or Btrfs.',
-    );
-  if (mount.isReadOnly) refuse(path, 'is mounted read-only', 'Mount it writable, or give another folder.');
+  refuseFileSystem(path, mount);
   refuseRegentsFiles(place, settings);
   if (former !== undefined && !isNamed && (former.path !== path || former.uid !== uid))
     refuse(
@@ -74,9 +68,11 @@ export async function chooseNotebookDir(settings: Settings, isNamed: boolean): P
   return folder;
 }
 
-/** Rejects a folder that overlaps the notebook folder of another cluster, even a stopped one. Only a check under `machineLock` is final. */
+/** Rejects a folder that overlaps a folder of another cluster, even a stopped one. Only a check under `machineLock` is final. */
 export function refuseClaimed(name: string, { path }: NotebookDir): void {
-  for (const { name: other, notebookDir } of otherClusters(name))
+  for (const { name: other, notebookDir, storage } of otherClusters(name)) {
+    if (storage !== undefined && overlaps(placeOf(path), placeOf(`${storage.path}/share`)))
+      refuse(path, `overlaps the share of the cluster ${other}`, 'Give another folder.');
     if (notebookDir !== undefined && overlaps(placeOf(path), placeOf(notebookDir.path)))
       refuse(
         path,
@@ -84,17 +80,28 @@ export function refuseClaimed(name: string, { path }: NotebookDir): void {
         `Give another folder. That cluster releases it when it starts with --unset notebook-dir, or is purged.`,
       );
 }
+}
 
 function refuseOwner(path: string, { uid, mode }: BigIntStats): void {
   if (uid === 0n) refuse(path, 'belongs to root, so notebooks would create files as root', 'Give it to an ordinary user with chown.');
   if ((mode & 0o700n) !== 0o700n) refuse(path, 'is not writable for its owner', 'Allow that with chmod u+rwx.');
 }
 
-function refuseRegentsFiles(place: Place, settings: Settings): void {
+export function refuseFileSystem(path: string, mount: Mount): void {
+  if (!fileSystems.test(mount.type))
+    refuse(
+      path,
+      `is on ${mount.type}, which may lack owners, locks or atomic saves`,
+      'Use a local file system such as ext4, XFS or Btrfs.',
+    );
+  if (mount.isReadOnly) refuse(path, 'is mounted read-only', 'Mount it writable, or give another folder.');
+}
+
+export function refuseRegentsFiles(place: Place, settings: Settings, config?: unknown): void {
   const disks = mounts().flatMap(({ path }) => (isUserMountPath(path) ? path : []));
   const purged = [stateRoot, '/var/log/regent', ...disks].find((folder) => overlaps(place, placeOf(folder)));
   if (purged !== undefined) refuse(place.path, `overlaps ${purged}, where \`./regent down --purge\` deletes data`, 'Give another folder.');
   const code = [installationRoot, cacheDirectory()].find((folder) => overlaps(place, placeOf(folder)));
   if (code !== undefined) refuse(place.path, `overlaps "${code}", whose programs Regent runs as root`, 'Keep the two apart.');
-  refuseNamedFiles(place.path, settings);
+  refuseNamedFiles(place.path, settings, config);
 }

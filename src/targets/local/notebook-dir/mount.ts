@@ -113,7 +113,7 @@ export function limitationsOf(folder: NotebookDir): readonly string[] {
   ];
 }
 
-export function nestedMountWarnings(folder: string): readonly string[] {
+export function nestedMountWarnings(folder: string, flag = 'notebook-dir'): readonly string[] {
   const nested = new Set(mounts().flatMap(({ path }) => (path.startsWith(`${folder}/`) ? path : [])));
-  return [...nested].map((path) => `notebook-dir: what is mounted at "${path}" is not visible in the containers, and is not backed up`);
+  return [...nested].map((path) => `${flag}: what is mounted at "${path}" is not visible in the containers, and is not backed up`);
 }

@@ -2,14 +2,16 @@
 import { existsSync, mkdirSync, readdirSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { archiveNotebooks, finishFolderRestore, requireEmptyFolder, restoreFolder } from '../../../adapters/backup/restore-folder.ts';
-import { finishShareRestore } from '../../../adapters/backup/restore-share.ts';
+import { finishShareRestore, requireEmptyShare } from '../../../adapters/backup/restore-share.ts';
 import { importSecrets } from '../../../adapters/backup/stored-secrets.ts';
 import { RegentError } from '../../../domain/errors.ts';
 import { hint, nameHints } from '../../../domain/hint.ts';
 import { parseInspect, readSettings } from '../../../domain/settings.ts';
 import { agentFolders } from '../agent-mounts.ts';
-import { brickOf, bricksOf } from '../share/gluster/bricks.ts';
-import { readDescription, clusterPaths, type LocalCluster } from '../description.ts';
+import { chooseStorage, sharePath } from '../share/choose-folder.ts';
+import { mergeKeepingStorage } from '../share/setting.ts';
+import { shareOf } from '../share/share.ts';
+import { readDescription, readFormerDescription, clusterPaths, type LocalCluster } from '../description.ts';
 import { arrangeNotebooks, unlinkNotebooks } from '../notebook-dir/link.ts';
 import { notebookMountOf } from '../notebook-dir/mount.ts';
 import { checkNotebookDir } from '../notebook-dir/start.ts';
@@ -17,7 +19,6 @@ import { withLock } from '../../../util/lock.ts';
 import { isPortFree } from '../../../util/ports.ts';
 import { savedSpecs, writeSavedSettings, type SettingValues } from '../saved-settings.ts';
 import { keyPath } from '../access/cluster-files.ts';
-import { mergeSettings } from '../lifecycle/merge-settings.ts';
 import { withClusterName, warn, printResult, type Output } from '../../../util/output.ts';
 import { sourcesOf } from '../../../config/sources.ts';
 import { startCluster } from '../lifecycle/start.ts';
@@ -120,7 +121,11 @@ async function writeStateFolder(job: RestoreJob, options: Options, output: Outpu
   const { values, files } = relocateSettings(job, join(paths.state, 'restored'), output);
   const settings = await usableHere(values, job, output);
   // Rejects invalid options while nothing is written yet.
-  const folder = await checkNotebookDir(mergeSettings(sourcesOf(options, process.env), options, { saved: settings, running: {} }));
+  const begun = readFormerDescription(name);
+  const merged = mergeKeepingStorage(sourcesOf(options, process.env), options, { saved: settings, running: {} }, begun);
+  const storage = await chooseStorage(merged.settings, options['config']);
+  if (begun === null && storage !== undefined && existsSync(sharePath(storage))) requireEmptyShare(sharePath(storage), job.backup.id);
+  const folder = await checkNotebookDir(merged);
   if (folder !== undefined) requireEmptyFolder(folder.path, readRestoreRecord(name)?.backupId);
   files.set(keyPath(name), Buffer.from(manifest.keyFile, 'base64'));
   for (const [file, base64] of Object.entries(manifest.tlsFiles)) files.set(join(paths.state, 'tls', file), Buffer.from(base64, 'base64'));
@@ -129,7 +134,8 @@ async function writeStateFolder(job: RestoreJob, options: Options, output: Outpu
   for (const [path, content] of files) writePrivateFile(path, content);
   const { requirements } = manifest.settingFiles;
   const imageInputs = requirements === undefined ? {} : { requirements: Buffer.from(requirements, 'base64').toString() };
-  writeSavedSettings(paths, { settings, addresses: manifest.addresses, imageInputs });
+  const { storage: _replaced, ...others } = settings;
+  writeSavedSettings(paths, { settings: { ...others, ...(storage && { storage: storage.given }) }, addresses: manifest.addresses, imageInputs });
 }
 
 async function usableHere(values: SettingValues, { manifest }: RestoreJob, output: Output): Promise<SettingValues> {
@@ -153,7 +159,7 @@ async function restoreData(job: RestoreJob, cluster: LocalCluster, step: Restore
   const { notebookDir: folder } = cluster;
   if (step === 'data') {
     await importSecrets({ servers: cluster.infraEtcd, clusterName: job.name, keyFile: keyPath(job.name) }, job.manifest.secrets);
-    const bricks = bricksOf(cluster).map((each) => brickOf(cluster, each));
+    const { bricks } = shareOf(cluster);
     // In the backup of a share, hard links may cross the border of the notebooks, so it can only be extracted whole.
     const isSplit = folder !== undefined && 'notebook-dir' in job.manifest.settings;
     unlinkNotebooks(share);

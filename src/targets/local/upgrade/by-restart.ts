@@ -8,6 +8,7 @@ import { readDescription, type LocalCluster } from '../description.ts';
 import { pruneImages } from '../images.ts';
 import { checkKernel } from '../host-checks.ts';
 import { checkNotebookDir } from '../notebook-dir/start.ts';
+import { chooseStorage } from '../share/choose-folder.ts';
 import { restartMarker } from './record.ts';
 import { runningVersion } from '../versions/running.ts';
 import { commandVersion } from '../../../provision/versions/manifest.ts';
@@ -55,6 +56,7 @@ async function checkRestart({ name, mesos, image }: LocalCluster, output: Output
       throw new UsageError(`the archive of the image ${image} is unknown`, { next: 'Pass it with --image FILE.' });
     await checkStart(plan.settings);
     await checkNotebookDir(plan);
+    await chooseStorage(plan.settings);
     return plan;
   } catch (error) {
     if (!(error instanceof UsageError)) throw error;

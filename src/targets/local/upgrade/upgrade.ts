@@ -10,6 +10,7 @@ import { readDescription, requireKnownState, type LocalCluster } from '../descri
 import { withLock } from '../../../util/lock.ts';
 import { chooseStrategy, etcdMinorOf } from '../../../provision/versions/compatibility.ts';
 import { commandVersion } from '../../../provision/versions/manifest.ts';
+import { shareOf } from '../share/share.ts';
 import { versions } from '../versions/store.ts';
 import { readConfig } from '../access/cluster-files.ts';
 import { requireRoot } from '../../../util/require-root.ts';
@@ -50,7 +51,7 @@ async function planLocal(name: string, wait: KernelWaitRequest, output: Output):
     });
   const running = cluster.isVersioned === true ? versions.current(name) : null;
   const withAdvice = (plan: UpgradePlan): UpgradePlan =>
-    plan.strategy === 'none' ? plan : { ...plan, notes: [...plan.notes, ...shareCacheAdvice(cluster), ...egressModeAdvice(cluster)] };
+    plan.strategy === 'none' ? plan : { ...plan, notes: [...plan.notes, ...shareOf(cluster).upgradeAdvice, ...egressModeAdvice(cluster)] };
   if (running === null) return withAdvice(await planRestart(cluster, null, output));
   const strategy = chooseStrategy(
     { ...running, etcdMinor: etcdMinorOf(versions.path(running.id)) },
@@ -60,13 +61,6 @@ async function planLocal(name: string, wait: KernelWaitRequest, output: Output):
   return withAdvice(
     await (strategy === 'restart' ? planRestart(cluster, running.id, output) : planRolling(cluster, running.id, wait, output)),
   );
-}
-
-function shareCacheAdvice({ name, shareCache }: LocalCluster): readonly string[] {
-  if (shareCache === true) return [];
-  return [
-    `share-cache stays off. For faster git and Jupyter, run ${hint('down', name)} and ${hint('up --share-cache buffered', name)} later.`,
-  ];
 }
 
 function egressModeAdvice({ name, egressMode }: LocalCluster): readonly string[] {

@@ -4,7 +4,7 @@ import { createServer, type AddressInfo } from 'node:net';
 import { test } from 'node:test';
 import { countOnlineBricks } from '../../../../src/provision/bricks.ts';
 import { accepts } from '../../../../src/util/accepts.ts';
-import { redundancyWarnings } from '../../../../src/targets/local/storage-health.ts';
+import { redundancyWarnings } from '../../../../src/targets/local/share/gluster/gluster.ts';
 
 test('a dead brick is not counted in any position, although an online self-heal daemon follows the last', () => {
   const node = (path: string, isOnline: boolean): string => `<node>\n<path>${path}</path>\n<status>${Number(isOnline)}</status>\n</node>\n`;

@@ -1,0 +1,115 @@
+/** A cluster with `--storage`, whose folder is on the same small disk as its state. Each test continues from the last. */
+import assert from 'node:assert/strict';
+import { existsSync, mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { after, before, test } from 'node:test';
+import { clusterPaths } from '../../../src/targets/local/description.ts';
+import { command } from '../../../src/util/process.ts';
+import { followTutorial } from '../../browser/follow-tutorial.ts';
+import { runAsReader } from '../../browser/tutorial-steps.ts';
+import { openBrowser } from '../../browser/visitor.ts';
+import { slowTest } from '../../support/extent.ts';
+import { writeNotebook } from '../../support/job-notebooks.ts';
+import { asUser, docker, eventually, idOf, members } from './lifecycle/etcd-client.ts';
+import { notebookDirOptions } from './operations/notebook-dir.ts';
+import { createDisk, fillDisk, openJupyter } from './storage-folder/disk.ts';
+import { healthy, name, regent, removeCluster, scratch, startCluster, tryRegent } from './test-cluster.ts';
+
+const cleanup = new AsyncDisposableStack();
+const { state, run } = clusterPaths(name);
+let folder = '';
+
+async function assertDataKept(): Promise<void> {
+  assert.equal(await asUser('cat /shared/home/kept.txt; etcdctl get --print-value-only app/key'), 'home\nvalue');
+}
+
+before(async () => {
+  folder = await createDisk('10G', cleanup);
+  cleanup.defer(removeCluster);
+  for (const path of [state, `${folder}-state`]) mkdirSync(path, { recursive: true });
+  await command('mount', ['--bind', '--make-private', `${folder}-state`, state]);
+  cleanup.defer(async () => void (await regent('down', '--purge', '--force').finally(() => command('umount', ['--lazy', state]))));
+  await startCluster(['--storage', folder, '--kernels', 'spread']);
+  await asUser('echo home >/shared/home/kept.txt; etcdctl put app/key value');
+});
+after(() => cleanup.disposeAsync());
+
+slowTest('the tutorial works', async () => {
+  await using browser = await openBrowser();
+  await followTutorial(browser, JSON.parse(await regent('up', '--json')), (line) => runAsReader(name, line));
+});
+
+test('a job runs, and a save keeps the earlier version', async () => {
+  await asUser(writeNotebook('nightly.ipynb', 'print(6 * 7)'));
+  await regent('jobs add', 'nightly.ipynb');
+  await regent('jobs run', 'nightly');
+  await eventually('the run succeeds', async () => /succeeded/.exec(await regent('jobs list')));
+  await using jupyter = await openJupyter();
+  for (const content of ['first', 'second']) await jupyter.save('kept.txt', content);
+  assert.match(await regent('versions diff', 'kept.txt'), /^-first$.*^\+second$/ms);
+});
+
+test('a removed mount returns to the running containers', async () => {
+  const share = join(run, 'agents', (await members())[0]?.agent ?? '', 'storage/share');
+  await command('umount', ['--lazy', share]);
+  await eventually('the share is mounted', async () => existsSync(join(share, 'home')) || null);
+  assert.match(await asUser('grep " /mnt/regent/share " /proc/mounts'), /rw,nosuid,nodev/);
+  await assertDataKept();
+});
+
+slowTest('chaos mix loses nothing, and refuses to kill a brick', async (t) => {
+  await healthy();
+  const result = JSON.parse(await regent('chaos', 'mix', '--count', '6', '--seed', 'SEED', '--json'));
+  t.diagnostic(JSON.stringify(result));
+  assert.equal(result.faults.length, 6);
+  assert.match(result.refused.join(), /no brick/);
+});
+
+test('the cluster recovers from a full disk on which it has lost its leader', async () => {
+  const leader = idOf((await members())[0]);
+  await using jupyter = await openJupyter();
+  try {
+    await fillDisk(jupyter);
+    await docker('kill', leader);
+    await eventually('the daemon fails on the full disk', async () => /no space left/i.exec(await regent('logs', 'daemon')));
+  } finally {
+    rmSync(join(folder, 'share/notebooks/filler'));
+  }
+  await healthy([leader]);
+  await jupyter.save('draft.txt', 'after');
+  await regent('verify');
+  await assertDataKept();
+});
+
+test('a start refuses a missing folder, and with --reset and notebook-dir finds the files again', async () => {
+  await regent('down');
+  renameSync(join(folder, 'share'), join(folder, 'away'));
+  assert.match((await tryRegent('up')).stderr, /held the files of the cluster .* but is missing/);
+  renameSync(join(folder, 'away'), join(folder, 'share'));
+  const options = notebookDirOptions();
+  await startCluster(options);
+  await assertDataKept();
+  await using jupyter = await openJupyter();
+  await jupyter.save('own.txt', 'own');
+  assert.ok(existsSync(join(options[1] ?? '', 'own.txt')));
+});
+
+slowTest('a new cluster takes over the folder of a purged one', async () => {
+  await regent('snapshot');
+  await regent('down', '--purge');
+  await startCluster(['--storage', folder]);
+  await assertDataKept();
+  assert.doesNotMatch(await regent('status'), /Problems/);
+});
+
+slowTest('the cluster moves to GlusterFS by backup and restore, but not in place', async () => {
+  assert.match((await tryRegent('up', '--unset', 'storage')).stderr, /cannot change in place.*backup.*down --purge.*restore/s);
+  writeFileSync(join(scratch, 'password'), 'correct horse battery', { mode: 0o600 });
+  const repository = ['--repository', join(scratch, 'backups'), '--password-file', join(scratch, 'password')];
+  await regent('backup', ...repository);
+  await regent('down', '--purge');
+  assert.match((await tryRegent('restore', ...repository)).stderr, /already has data/);
+  await regent('restore', ...repository, '--unset', 'storage');
+  await assertDataKept();
+  assert.deepEqual(JSON.parse(await regent('status', '--json')).share, { copies: 3, folder: null });
+});
