@@ -19,7 +19,10 @@ export async function image(options: ImageOptions, output: Output): Promise<numb
   const packages =
     config === undefined ? defaultPackages : (await import('../../targets/servers/workstation/image.ts')).readImagePackages(config);
   // With the programs too, a later `up` needs no network.
-  await provideNeeds({ programs: { ...clusterPrograms, ...sharePrograms({ storage: process.env['REGENT_STORAGE'] }) }, image: packages, renew }, output);
+  await provideNeeds(
+    { programs: { ...clusterPrograms, ...sharePrograms({ storage: process.env['REGENT_STORAGE'] }) }, image: packages, renew },
+    output,
+  );
   const { tag, path, basePath } = config === undefined ? await provideDefaultImage() : await provideImage(undefined, packages, runQuietly);
   const made = statSync(basePath).mtime;
   printResult(output, { tag, path, made }, `${tag}, ${describeAge(made)}\n${path}`);

@@ -56,7 +56,7 @@ export function hostChecks({ name, nodes, mem, masters, storage }: Settings): Ch
     programs: () =>
       checkPrograms({
         ...clusterPrograms,
-...sharePrograms({ storage }),
+        ...sharePrograms({ storage }),
         mmdebstrap: 'mmdebstrap',
         ...(masters > 1 && { java: 'default-jre-headless' }),
       }),

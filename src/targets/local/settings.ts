@@ -8,7 +8,14 @@ import { isClusterName } from '../../domain/settings.ts';
 import type { ShareCache } from '../../provision/storage.ts';
 import { isEmbeddedCalico } from '../../provision/calico.ts';
 import { chooseNet, formatNet, parseNet, parseRoutes, type TakenNet } from './addresses.ts';
-import { readFormerDescription, readDescription, clusterPaths, type LocalCluster, type NotebookDir, type StorageFolder } from './description.ts';
+import {
+  readFormerDescription,
+  readDescription,
+  clusterPaths,
+  type LocalCluster,
+  type NotebookDir,
+  type StorageFolder,
+} from './description.ts';
 import { accessOf } from '../../adapters/calico/datastore.ts';
 import { infraEtcdOf } from './infra-etcd.ts';
 import { savedSettingsFile } from './saved-settings.ts';

@@ -14,10 +14,5 @@ export async function storageProblems(cluster: LocalCluster): Promise<readonly s
 
 /** Risks that come from the configuration and remain while every brick is online. */
 export function storageWarnings(cluster: LocalCluster): readonly string[] {
-  return [
-    ...shareOf(cluster).warnings(),
-    ...notebookDirWarnings(cluster),
-    ...dataProblems(clusterPaths(cluster.name)),
-  ];
+  return [...shareOf(cluster).warnings(), ...notebookDirWarnings(cluster), ...dataProblems(clusterPaths(cluster.name))];
 }
-

@@ -92,7 +92,7 @@ export class TrialCluster {
   /** Starts the supervisor and the share, and writes a file. Resolves to the share's title. */
   async share(): Promise<string> {
     const cluster = this.#cluster;
-const share = shareOf(cluster);
+    const share = shareOf(cluster);
     await createAgentFolders(cluster, journalOf(cluster.name));
     await supervise(cluster, (services) => {
       addDockerServices(cluster, services);
@@ -100,7 +100,7 @@ const share = shareOf(cluster);
     });
     await share.start(servicesFolder(cluster));
     for (const agent of cluster.agents) writeFileSync(join(agentFolders(cluster, agent).share, agent.name), content);
-return share.title;
+    return share.title;
   }
 
   /** Starts Docker, and reads the file in a container with the limits of a real one. The container borrows the host's /usr. */

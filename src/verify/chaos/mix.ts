@@ -86,8 +86,8 @@ export async function runMix(
         if (!(error instanceof RegentError)) throw error;
         // REGENT_CHAOS means that the fault does not apply, for example with a single master. Other errors are transient.
         if (error.code !== 'REGENT_CHAOS') return null;
-possible = possible.filter((other) => other !== fault);
-refused.push(error.message);
+        possible = possible.filter((other) => other !== fault);
+        refused.push(error.message);
         return null;
       });
       if (done === null) continue;
@@ -117,7 +117,7 @@ refused.push(error.message);
     const violations = [...failed, ...(isRepaired ? [] : last), ...results.flatMap((result) => result.violations)];
     return {
       faults: injected,
-refused,
+      refused,
       used: results.map(({ did }) => did),
       serviceGapMs: Math.round(watch.stop().gapMs),
       repairedMs,

@@ -59,7 +59,7 @@ test('a removed mount returns to the running containers', async () => {
 
 slowTest('chaos mix loses nothing, and refuses to kill a brick', async (t) => {
   await healthy();
-  const result = JSON.parse(await regent('chaos', 'mix', '--count', '6', '--seed', 'SEED', '--json'));
+  const result = JSON.parse(await regent('chaos', 'mix', '--count', '6', '--seed', '4', '--json'));
   t.diagnostic(JSON.stringify(result));
   assert.equal(result.faults.length, 6);
   assert.match(result.refused.join(), /no brick/);

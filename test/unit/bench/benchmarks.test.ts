@@ -135,3 +135,8 @@ test("the simulator's yardstick depends on no other code, and its work has not c
   assert.doesNotMatch(readFileSync(join(import.meta.dirname, '../../../bench/fixed-workload.ts'), 'utf8'), /\bimport[ (]/);
   assert.equal(await fixedWorkload(), 13_951);
 });
+
+test('a limit with slack allows either its ratio or that many milliseconds more', () => {
+  const fails = (plain: number, ms: number) => hasRegressed(comparedRow({ what: 'job', limits: 'storage.everyday' }, [plain], [ms]));
+  assert.deepEqual([fails(10, 24), fails(10, 26), fails(100, 149), fails(100, 151)], [false, true, false, true]);
+});

@@ -79,7 +79,7 @@ export function refuseClaimed(name: string, { path }: NotebookDir): void {
         `${path === notebookDir.path ? 'is' : `overlaps "${notebookDir.path}",`} the folder of the cluster ${other}`,
         `Give another folder. That cluster releases it when it starts with --unset notebook-dir, or is purged.`,
       );
-}
+  }
 }
 
 function refuseOwner(path: string, { uid, mode }: BigIntStats): void {

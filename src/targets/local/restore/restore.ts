@@ -135,7 +135,11 @@ async function writeStateFolder(job: RestoreJob, options: Options, output: Outpu
   const { requirements } = manifest.settingFiles;
   const imageInputs = requirements === undefined ? {} : { requirements: Buffer.from(requirements, 'base64').toString() };
   const { storage: _replaced, ...others } = settings;
-  writeSavedSettings(paths, { settings: { ...others, ...(storage && { storage: storage.given }) }, addresses: manifest.addresses, imageInputs });
+  writeSavedSettings(paths, {
+    settings: { ...others, ...(storage && { storage: storage.given }) },
+    addresses: manifest.addresses,
+    imageInputs,
+  });
 }
 
 async function usableHere(values: SettingValues, { manifest }: RestoreJob, output: Output): Promise<SettingValues> {

@@ -65,12 +65,14 @@ export async function chooseStorage(settings: Settings, config?: unknown): Promi
   if (attempt(() => statSync(path)) === null)
     refuse(given, 'does not exist', `Mount its disk, or create it: install -d -m 700 ${shellQuote(given)}`);
   if (mount === undefined) refuse(given, 'is not a folder');
-  if (mount.type === 'overlay') refuse(path, "is on an overlay, so it would be lost with this container", 'Mount a volume or a disk there.');
+  if (mount.type === 'overlay')
+    refuse(path, 'is on an overlay, so it would be lost with this container', 'Mount a volume or a disk there.');
   checkAsStorage(() => {
     refuseFileSystem(path, mount);
     refuseRegentsFiles(share, settings, config);
   });
-  if (notebookDir !== undefined && overlaps(share, placeOf(notebookDir))) refuse(share.path, 'overlaps notebook-dir', 'Keep the two apart.');
+  if (notebookDir !== undefined && overlaps(share, placeOf(notebookDir)))
+    refuse(share.path, 'overlaps notebook-dir', 'Keep the two apart.');
   const storage = { given, path, mountPoint: mount.path };
   refuseClaimedStorage(name, storage);
   refuseAccess(path);

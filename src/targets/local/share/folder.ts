@@ -22,8 +22,8 @@ export function folderShare(cluster: LocalCluster, storage: StorageFolder): Shar
     bricks: [],
     upgradeAdvice: [],
     check,
- claim() {
- check();
+    claim() {
+      check();
       // Only a new cluster creates the folder. Once a description exists, a missing or empty folder means that the files are elsewhere.
       if (readFormerDescription(cluster.name) !== null) return;
       chownShare(folder);

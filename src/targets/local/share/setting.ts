@@ -34,9 +34,7 @@ export function mergeKeepingStorage(
   // Up to 0.6.0, `up` saved this setting from a file or the environment, and used GlusterFS all the same. Such a value stays ignored.
   const accepted = storage ?? existing.saved['storage'];
   const isChanged =
-    given === undefined
-      ? storage !== undefined && dropping === '--unset'
-      : accepted === undefined || resolve(given) !== resolve(accepted);
+    given === undefined ? storage !== undefined && dropping === '--unset' : accepted === undefined || resolve(given) !== resolve(accepted);
   if (isChanged)
     throw new UsageError(
       `storage: the cluster ${name} keeps its files ${storage === undefined ? 'on GlusterFS' : `in "${storage}"`}, which cannot change in place`,

@@ -45,4 +45,3 @@ function gsyncdStub(peers: readonly LocalAgent[]): string {
     '',
   ].join('\n');
 }
-

@@ -21,7 +21,7 @@ export function glusterShare(cluster: LocalCluster): Share {
     bricks,
     upgradeAdvice: shareCacheAdvice(cluster),
     check: () => refuseOtherBricks(cluster),
- claim: () => undefined,
+    claim: () => undefined,
     addServices(services) {
       createGlusterFolders(cluster);
       addStorageServices(cluster, services);
