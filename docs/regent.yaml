@@ -185,6 +185,10 @@ mesos-roles: ["*"]
 # (a folder with calico, calico-ipam and calico-felix)
 #calico-bin: DIR
 
+# a folder that holds the share as `share`, instead of GlusterFS; with `run`, an agent's attribute `storage` overrides it
+# (an absolute path)
+#storage: PATH
+
 # how the share is cached (default: buffered for a new local cluster, 1s for a new deployment, otherwise unchanged)
 # (buffered, on, off or 1s)
 #share-cache: KIND
