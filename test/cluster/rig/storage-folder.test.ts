@@ -28,7 +28,8 @@ before(async () => {
   cleanup.defer(removeCluster);
   for (const path of [state, `${folder}-state`]) mkdirSync(path, { recursive: true });
   await command('mount', ['--bind', '--make-private', `${folder}-state`, state]);
-  cleanup.defer(async () => void (await regent('down', '--purge', '--force').finally(() => command('umount', ['--lazy', state]))));
+  cleanup.defer(async () => void (await command('umount', ['--lazy', state])));
+  cleanup.defer(async () => void (await regent('down', '--purge', '--force')));
   await startCluster(['--storage', folder, '--kernels', 'spread']);
   await asUser('echo home >/shared/home/kept.txt; etcdctl put app/key value');
 });
@@ -103,12 +104,12 @@ slowTest('a new cluster takes over the folder of a purged one', async () => {
 });
 
 slowTest('the cluster moves to GlusterFS by backup and restore, but not in place', async () => {
-  assert.match((await tryRegent('up', '--unset', 'storage')).stderr, /cannot change in place.*backup.*down --purge.*restore/s);
+  assert.match((await tryRegent('up', '--unset', 'storage')).stderr, /cannot change in place.*backup.*down.*restore --name NEW --from/s);
   writeFileSync(join(scratch, 'password'), 'correct horse battery', { mode: 0o600 });
   const repository = ['--repository', join(scratch, 'backups'), '--password-file', join(scratch, 'password')];
   await regent('backup', ...repository);
   await regent('down', '--purge');
-  assert.match((await tryRegent('restore', ...repository)).stderr, /already has data/);
+  assert.match((await tryRegent('restore', ...repository)).stderr, /already has data.*--unset storage/s);
   await regent('restore', ...repository, '--unset', 'storage');
   await assertDataKept();
   assert.deepEqual(JSON.parse(await regent('status', '--json')).share, { copies: 3, folder: null });

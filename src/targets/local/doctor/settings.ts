@@ -63,7 +63,7 @@ function localClusterChecks(given: Settings, options: Options, output: Output): 
     'notebook-dir': () => checkFolder(settings, isFolderNamed),
     storage: async () => {
       if (settings.storage !== undefined && !isRoot) return needsRoot;
-      const storage = await chooseStorage(settings, options['config']);
+      const storage = await chooseStorage(settings, options);
       return storage === undefined ? null : ok(`one copy of the files, in "${sharePath(storage)}"`);
     },
     data: async () => {

@@ -28,7 +28,7 @@ export async function startInfrastructure(options: Options, output: Output): Pro
   const given = plan.settings;
   const warn = (message: string): void => output.err(`regent: ${message}\n`);
   if (options['mesos'] !== undefined && given.mesos !== undefined) refuseLoopback(given.mesos);
-  const storage = await storageToStart(plan.settings, options['config']);
+  const storage = await storageToStart(plan.settings, options);
   await provideNeeds(needsToStart(plan), output);
   const notebookDir = await notebookDirToStart(plan, warn);
   const phases = phasesOf(output);

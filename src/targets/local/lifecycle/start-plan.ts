@@ -61,6 +61,8 @@ export function planStart(options: Readonly<Record<string, unknown>>, output: Ou
   // A saved entry must not keep the cluster from starting. The daemon leaves its port closed.
   if (!('egress' in merged.inherited)) refuseNeighbourPorts(name, merged.settings.egress);
   const warn = (message: string): void => output.err(`regent: ${message}\n`);
+  if ('storage' in merged.explicit && merged.settings.storage === undefined)
+    warn('warning: the setting storage is ignored, because an earlier release created this cluster on GlusterFS');
   const runningImage = config?.['image'] ?? null;
   const previousRequirements = saved.imageInputs['requirements'];
 

@@ -90,7 +90,7 @@ export async function startCluster(
   // A saved file that has since been lost fails the notifications, but not the cluster.
   if (settings.notify !== undefined && 'notify' in plan.explicit && !('notify' in plan.inherited)) await readNotifyConfig(settings.notify);
   await checkSettings(settings);
-  const storage = await storageToStart(plan.settings, options['config']);
+  const storage = await storageToStart(plan.settings, options);
   await provideNeeds(needsToStart(plan), output);
   await checkMachine(settings);
   const notebookDir = await notebookDirToStart(plan, warn);

@@ -2,13 +2,13 @@
 import { existsSync, mkdirSync, readdirSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { archiveNotebooks, finishFolderRestore, requireEmptyFolder, restoreFolder } from '../../../adapters/backup/restore-folder.ts';
-import { finishShareRestore, requireEmptyShare } from '../../../adapters/backup/restore-share.ts';
+import { finishShareRestore } from '../../../adapters/backup/restore-share.ts';
 import { importSecrets } from '../../../adapters/backup/stored-secrets.ts';
 import { RegentError } from '../../../domain/errors.ts';
 import { hint, nameHints } from '../../../domain/hint.ts';
 import { parseInspect, readSettings } from '../../../domain/settings.ts';
 import { agentFolders } from '../agent-mounts.ts';
-import { chooseStorage, sharePath } from '../share/choose-folder.ts';
+import { storageToRestore } from '../share/choose-folder.ts';
 import { mergeKeepingStorage } from '../share/setting.ts';
 import { shareOf } from '../share/share.ts';
 import { readDescription, readFormerDescription, clusterPaths, type LocalCluster } from '../description.ts';
@@ -123,8 +123,7 @@ async function writeStateFolder(job: RestoreJob, options: Options, output: Outpu
   // Rejects invalid options while nothing is written yet.
   const begun = readFormerDescription(name);
   const merged = mergeKeepingStorage(sourcesOf(options, process.env), options, { saved: settings, running: {} }, begun);
-  const storage = await chooseStorage(merged.settings, options['config']);
-  if (begun === null && storage !== undefined && existsSync(sharePath(storage))) requireEmptyShare(sharePath(storage), job.backup.id);
+  const storage = await storageToRestore(merged.settings, options, job.backup.id);
   const folder = await checkNotebookDir(merged);
   if (folder !== undefined) requireEmptyFolder(folder.path, readRestoreRecord(name)?.backupId);
   files.set(keyPath(name), Buffer.from(manifest.keyFile, 'base64'));

@@ -1,7 +1,9 @@
 /** Decides whether a folder of the host may hold the share. Changes nothing. */
-import { lstatSync, readdirSync, statSync } from 'node:fs';
+import { existsSync, lstatSync, readdirSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { UsageError } from '../../../domain/errors.ts';
+import { requireEmptyShare } from '../../../adapters/backup/restore-share.ts';
+import type { Options } from '../../../config/options.ts';
+import { RegentError, UsageError } from '../../../domain/errors.ts';
 import { hint } from '../../../domain/hint.ts';
 import type { Settings } from '../../../domain/settings.ts';
 import { regentUid } from '../../../provision/owned-folder.ts';
@@ -15,8 +17,10 @@ import { readAccounts, refuseLocation, refuseMissingMount, useSubfolder } from '
 import { clusterPids } from '../cgroups.ts';
 import { readDescription, readFormerDescription, type StorageFolder } from '../description.ts';
 import { refuseFileSystem, refuseRegentsFiles } from '../notebook-dir/choose.ts';
+import { readRestoreRecord } from '../restore/record.ts';
 import { otherClusters } from '../settings.ts';
 
+const ifMoved = 'If the files have moved for good, pass --storage again.';
 const giveAnother = 'Give a folder of its own, such as /srv/regent.';
 
 export const sharePath = ({ path }: Pick<StorageFolder, 'path'>): string => join(path, 'share');
@@ -37,25 +41,40 @@ export function checkAsStorage(check: () => void, next?: string): void {
 }
 
 /** Like `chooseStorage`, except that a running cluster keeps the folder that it has mounted. */
-export async function storageToStart(settings: Settings, config?: unknown): Promise<StorageFolder | undefined> {
+export async function storageToStart(settings: Settings, options: Options): Promise<StorageFolder | undefined> {
   const running = clusterPids(settings.name).length === 0 ? null : readDescription(settings.name);
-  return running === null ? chooseStorage(settings, config) : running.storage;
+  return running === null ? chooseStorage(settings, options) : running.storage;
+}
+
+/** Like `chooseStorage`, for a restore. Its share must be empty, and the setting may come from the backup. */
+export async function storageToRestore(settings: Settings, options: Options, backupId: string): Promise<StorageFolder | undefined> {
+  if (readFormerDescription(settings.name) !== null) return chooseStorage(settings, options);
+  try {
+    const storage = await chooseStorage(settings, options);
+    if (storage !== undefined && existsSync(sharePath(storage))) requireEmptyShare(sharePath(storage), backupId);
+    return storage;
+  } catch (error) {
+    if (error instanceof RegentError && options['storage'] === undefined)
+      Object.assign(error, { next: `--storage PATH restores to another folder, and --unset storage to GlusterFS. ${error.next ?? ''}` });
+    throw error;
+  }
 }
 
 /**
  * Validates `storage`, and returns its folder, if any.
- * @param config the option --config
+ * @param options the command's options. With --storage, an existing cluster accepts that its files are on another disk now
  * @throws {UsageError} with the reason, if the folder is unsuitable, or lacks the files of an existing cluster
  */
-export async function chooseStorage(settings: Settings, config?: unknown): Promise<StorageFolder | undefined> {
+export async function chooseStorage(settings: Settings, options: Options = {}): Promise<StorageFolder | undefined> {
   const { name, storage: given, notebookDir } = settings;
   if (given === undefined) return undefined;
   const place = placeOf(given);
   const { path } = place;
   const former = readFormerDescription(name)?.storage;
   if (former !== undefined) {
-    requireFiles(name, former);
-    if (former.path !== path) refuse(given, `no longer leads to "${former.path}"`, 'Restore the link.');
+    const isConfirmed = options['storage'] !== undefined;
+    requireFiles(name, isConfirmed ? { given, path, mountPoint: '/' } : former);
+    if (!isConfirmed && former.path !== path) refuse(given, `no longer leads to "${former.path}"`, `Restore the link. ${ifMoved}`);
   }
   const share = { path: sharePath(place), mount: placeOf(sharePath(place)).mount ?? place.mount };
   checkAsStorage(() => refuseMissingMount(share.path, tryRead('/etc/fstab') ?? ''), 'Mount it, or correct /etc/fstab.');
@@ -65,18 +84,18 @@ export async function chooseStorage(settings: Settings, config?: unknown): Promi
   if (attempt(() => statSync(path)) === null)
     refuse(given, 'does not exist', `Mount its disk, or create it: install -d -m 700 ${shellQuote(given)}`);
   if (mount === undefined) refuse(given, 'is not a folder');
-  if (mount.type === 'overlay')
-    refuse(path, 'is on an overlay, so it would be lost with this container', 'Mount a volume or a disk there.');
+  if (['overlay', 'tmpfs'].includes(mount.type))
+    refuse(path, `is on ${mount.type}, which does not outlast a reboot or its container`, 'Mount a disk or a volume there.');
   checkAsStorage(() => {
     refuseFileSystem(path, mount);
-    refuseRegentsFiles(share, settings, config);
+    refuseRegentsFiles(share, settings, options['config']);
   });
   if (notebookDir !== undefined && overlaps(share, placeOf(notebookDir)))
     refuse(share.path, 'overlaps notebook-dir', 'Keep the two apart.');
   const storage = { given, path, mountPoint: mount.path };
   refuseClaimedStorage(name, storage);
   refuseAccess(path);
-  if (former === undefined) refuseForeignShare(share.path);
+  if (former === undefined) refuseForeignShare(name, share.path);
   return storage;
 }
 
@@ -84,11 +103,15 @@ export async function chooseStorage(settings: Settings, config?: unknown): Promi
 export function requireFiles(name: string, storage: StorageFolder): void {
   const share = sharePath(storage);
   const ifLost = `If the files are lost, run ${hint('down --purge', name)} and restore a backup.`;
-  if (!isMountPoint(storage.mountPoint))
-    refuse(share, `is on the disk at "${storage.mountPoint}", which is not mounted`, `Mount it. ${ifLost}`);
+  if (storage.mountPoint !== '/' && !isMountPoint(storage.mountPoint))
+    refuse(share, `is on the disk at "${storage.mountPoint}", which is not mounted`, `Mount it. ${ifMoved} ${ifLost}`);
   const entries = attempt(() => (lstatSync(share).isDirectory() ? readdirSync(share) : null));
   if (entries?.some((entry) => entry !== 'lost+found') !== true)
-    refuse(share, `held the files of the cluster ${name}, but is ${entries ? 'empty' : 'missing'}`, `Put it back. ${ifLost}`);
+    refuse(
+      share,
+      `held the files of the cluster ${name}, but is ${entries ? 'empty' : 'missing'}`,
+      `Mount its disk, or put it back. ${ifLost}`,
+    );
 }
 
 /** Rejects a share that overlaps a folder of another cluster, even a stopped one. Only a check under `machineLock` is final. */
@@ -105,7 +128,7 @@ export function isPrivate(path: string): boolean {
   return uid === 0 && (mode & 0o011) === 0;
 }
 
-/** The files belong to uid 1000, which on the host is somebody else. Only the folder above them keeps that account out. */
+/** The files belong to uid 1000, which on the host is another account. Only the folder above them keeps that account out. */
 function refuseAccess(path: string): void {
   for (const parent of withAncestors(dirname(path))) {
     const { uid, mode } = statSync(parent);
@@ -120,9 +143,13 @@ function refuseAccess(path: string): void {
     );
 }
 
-/** A new cluster takes over an existing share only if it need not change an owner or a mode. */
-function refuseForeignShare(share: string): void {
+/** A new cluster takes over an existing share only if it is complete, and needs no other owner or mode. */
+function refuseForeignShare(name: string, share: string): void {
   if (lstatSync(share, { throwIfNoEntry: false })?.isDirectory() === false) refuse(share, 'is a file or a link', 'Move it away.');
+  if (existsSync(join(share, 'lost+found')))
+    refuse(share, 'has the folder lost+found, which a backup cannot read', `Mount the disk at "${dirname(share)}" instead.`);
+  if (existsSync(join(share, '.regent/restore')) && readRestoreRecord(name) === null)
+    refuse(share, 'holds an unfinished restore', 'Move it away, and restore the backup again.');
   for (const folder of [share, join(share, 'notebooks')]) {
     const status = lstatSync(folder, { throwIfNoEntry: false });
     if (status?.isDirectory() === true && (status.uid !== regentUid || (status.mode & 0o755) !== 0o755))

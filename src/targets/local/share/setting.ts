@@ -7,13 +7,13 @@ import { shellQuote } from '../../../util/shell.ts';
 import type { LocalCluster } from '../description.ts';
 import { droppedBy, mergeSettings, type ExistingSettings, type MergedSettings } from '../lifecycle/merge-settings.ts';
 
-/** The commands that move a cluster to another storage. @param wanted `undefined` for GlusterFS */
-export function howToMove(name: string, wanted: string | undefined): string {
+/** The commands that move a cluster to another storage, and keep the original until the copy runs. @param wanted `undefined` for GlusterFS */
+function howToMove(name: string, wanted: string | undefined): string {
   const repository = '--repository DIR --password-file FILE';
-  const restore = `restore ${repository}${wanted === undefined ? ' --unset storage' : ` --storage ${shellQuote(wanted)}`}`;
+  const target = wanted === undefined ? '--unset storage' : `--storage ${shellQuote(wanted)}`;
   return (
-    `To move the files, run ${hint(`backup ${repository}`, name)} while the cluster is up, then ${hint('down --purge', name)} ` +
-    `and ${hint(restore, name)}. See docs/reference/storage.md.`
+    `To move the files, run ${hint(`backup ${repository}`, name)} while the cluster is up, then ${hint('down', name)} and ` +
+    `\`./regent restore --name NEW --from ${name} ${repository} ${target}\`. To keep the name, see docs/reference/storage.md.`
   );
 }
 
@@ -32,14 +32,14 @@ export function mergeKeepingStorage(
   const restored = dropping === undefined ? existing.saved['storage'] : undefined;
   const storage = cluster === null ? (given ?? restored) : cluster.storage?.given;
   // Up to 0.6.0, `up` saved this setting from a file or the environment, and used GlusterFS all the same. Such a value stays ignored.
-  const accepted = storage ?? existing.saved['storage'];
+  const accepted = storage ?? (options['storage'] === undefined ? existing.saved['storage'] : undefined);
   const isChanged =
     given === undefined ? storage !== undefined && dropping === '--unset' : accepted === undefined || resolve(given) !== resolve(accepted);
+  const place = storage === undefined ? 'on GlusterFS' : `in "${storage}"`;
   if (isChanged)
-    throw new UsageError(
-      `storage: the cluster ${name} keeps its files ${storage === undefined ? 'on GlusterFS' : `in "${storage}"`}, which cannot change in place`,
-      { next: howToMove(name, given) },
-    );
+    throw new UsageError(`storage: the cluster ${name} keeps its files ${place}, which cannot change in place`, {
+      next: howToMove(name, given),
+    });
   if (storage !== undefined && shareCache !== 'off')
     throw new UsageError('share-cache applies only to GlusterFS, so it cannot be combined with storage', { next: 'Omit share-cache.' });
   const merged = mergeSettings([...sources, { place: () => 'storage', values: { storage } }], options, existing);

@@ -15,10 +15,12 @@ import { trial } from '../../../unit/targets/local/trial.ts';
 
 const name = clusterName('sf');
 const { state } = clusterPaths(name);
+const mountDisk = 'mkdir -m 700 disk; mount --bind disk s';
 let work = '';
 
 const sh = (script: string): string => execFileSync('sh', ['-ec', script], { cwd: work, encoding: 'utf8' });
-const choose = (more = {}) => chooseStorage(readSettings([{ place: String, values: { name, storage: join(work, 's'), ...more } }]));
+const choose = (more = {}, options = {}) =>
+  chooseStorage(readSettings([{ place: String, values: { name, storage: join(work, 's'), ...more } }]), options);
 
 /** Records the folder as a first start does. */
 async function claim(): Promise<Share> {
@@ -50,8 +52,11 @@ for (const [script, message] of Object.entries({
   'mkdir s/share': /must belong to uid 1000/,
   'install -d -o 1000 -m 700 s/share': /with mode 755/,
   'mkdir t; ln -s ../t s/share': /is a file or a link/,
-  'mount -t tmpfs -o ro,mode=700 none s': /read-only/,
-  'mkdir l u w; mount -t overlay -o lowerdir=l,upperdir=u,workdir=w none s': /is on an overlay/,
+  'mount -o bind,ro s s': /read-only/,
+  'mount -t tmpfs -o mode=700 none s': /is on tmpfs/,
+  'mkdir -p s/share/lost+found': /a backup cannot read/,
+  'mkdir -p s/share/.regent/restore': /unfinished restore/,
+  'mkdir l u w; mount -t overlay -o lowerdir=l,upperdir=u,workdir=w none s': /is on overlay/,
 }))
   test(`a new cluster refuses the folder after "${script}", and changes nothing`, async () => {
     sh(script);
@@ -64,12 +69,22 @@ for (const [script, message] of Object.entries({
   'mv s/share s/away; mkdir s/share': /is empty/,
 }))
   test(`an existing cluster refuses the folder after "${script}", and changes nothing`, async () => {
-    sh('mount -t tmpfs -o mode=700 none s');
+    sh(mountDisk);
     await claim();
     await choose();
     sh(script);
     await assertRefused(message);
   });
+
+test('--storage confirms that the files have moved to another disk, but only once they are there', async () => {
+  sh(mountDisk);
+  await claim();
+  sh('umount s');
+  const options = { storage: join(work, 's') };
+  await assert.rejects(choose({}, options), /is missing/);
+  sh('cp -a disk/share s');
+  assert.notEqual((await choose({}, options))?.mountPoint, options.storage);
+});
 
 test("the share must not hold the backups or the notebook folder, or be another cluster's", async () => {
   await assertRefused(/contains the backup-repository/, { 'backup-repository': join(work, 's/share/backups') });

@@ -19,14 +19,15 @@ test('a cluster keeps its folder, also with --reset or after an interrupted firs
 
 test('a change in place is refused with the commands that move the files', () => {
   for (const cluster of [onGluster, onFolder])
-    assert.throws(() => merge({ storage: '/srv/a b' }, cluster), { next: /backup .*down --purge.*restore .*--storage '\/srv\/a b'`/ });
+    assert.throws(() => merge({ storage: '/srv/a b' }, cluster), { next: /backup .*down`.*restore .*--storage '\/srv\/a b'`/ });
   assert.throws(() => merge({ unset: 'storage' }, onFolder, { storage }, { storage }), { next: /restore [^`]*--unset storage`/ });
 });
 
 test('a value that 0.6.0 saved and ignored leaves the cluster on GlusterFS', () => {
-  for (const options of [{}, { storage }])
+  assert.throws(() => merge({ storage }, onGluster, { storage }), /cannot change in place/);
+  for (const environment of [{}, { REGENT_STORAGE: storage }])
     for (const running of [{}, { storage }, { storage: undefined }]) {
-      const { settings, explicit } = merge(options, onGluster, { storage }, running);
+      const { settings, explicit } = mergeKeepingStorage(sourcesOf({}, environment), {}, { saved: { storage }, running }, onGluster);
       assert.deepEqual([settings.storage, explicit['storage']], [undefined, storage]);
     }
 });
