@@ -3,6 +3,7 @@ import { resolve } from 'node:path';
 import { exampleEntry } from '../src/config/example.ts';
 import { environmentName, settingSpecs } from '../src/domain/settings.ts';
 import { configLimits } from '../src/config/limits.ts';
+import { describeEffect } from '../src/domain/settings/effects.ts';
 
 export const docsFolder = resolve(import.meta.dirname, '../docs');
 const schemaFile = 'regent.schema.json';
@@ -20,12 +21,19 @@ export function renderSettings(): ReadonlyMap<string, string> {
 const withoutSyntax = (allowed: string): string => allowed.replace(/, such as (512 or 2G|500 or 2s)$|, separated by commas/, '');
 
 function page(): string {
-  const rows = settingSpecs.map(({ flag, help, allowed, fallback, commands }) => {
+  const rows = settingSpecs.map(({ flag, help, allowed, fallback, commands, effect }) => {
     const names = commands.map((command) => (command === 'rig' ? 'rig up' : command)).join(', ');
     const usedBy = commands.includes('deploy') ? 'cluster.yaml only' : names || '[operator commands](../operations/operations.md)';
-    return [`\`${flag}\``, usedBy, help, withoutSyntax(allowed), fallback === undefined ? '' : `\`${textOf(fallback)}\``];
+    return [
+      `\`${flag}\``,
+      usedBy,
+      help,
+      withoutSyntax(allowed),
+      fallback === undefined ? '' : `\`${textOf(fallback)}\``,
+      describeEffect({ effect }),
+    ];
   });
-  const heading = ['key', 'option of', 'description', 'allowed', 'default'];
+  const heading = ['key', 'option of', 'description', 'allowed', 'default', 'takes effect'];
   const lines = [heading, heading.map(() => '---'), ...rows].map(
     (cells) => `| ${cells.map((cell) => cell.replaceAll('|', '\\|')).join(' | ')} |`,
   );
@@ -39,7 +47,10 @@ file serves all commands.
 
 \`up\` saves the settings that you give, and \`scale\` saves the size. They survive \`down\` and power loss. Removing a key from the file
 does not forget it: \`--unset mem,cpus\` forgets single settings, and \`--reset\` forgets all. Every switch has a negative form, such as
-\`--no-tls\`. On a running cluster, \`apply\` changes the settings that it has as options; the others need \`down\` first.
+\`--no-tls\`. A local cluster also stores the defaults that it has taken, so that an upgrade or a restore does not change them.
+
+\`./regent config\` prints the effective settings, and [\`apply\`](../operations/operations.md#change-settings) changes them. The last
+column of the reference says what a change needs on a running local cluster.
 \`run\` keeps only the size and [applied values](../operations/existing-cluster.md#change-settings).
 
 See [regent.yaml](../regent.yaml) for an example, and [${schemaFile}](../${schemaFile}) for the JSON Schema.

@@ -124,6 +124,7 @@ function optionText(value: unknown): string | undefined {
   return typeof value === 'boolean' || typeof value === 'string' ? String(value) : undefined;
 }
 
-function camelCase(flag: string): string {
+/** The key of an option in a parsed command line. */
+export function camelCase(flag: string): string {
   return flag.replace(/-([a-z])/g, (_, letter: string) => letter.toUpperCase());
 }

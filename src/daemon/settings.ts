@@ -2,6 +2,7 @@ import { defaultSocketPath } from '../api/socket-path.ts';
 import { UsageError } from '../domain/errors.ts';
 import type { StoredCommands } from '../domain/changes/operator-commands.ts';
 import type { Settings } from '../domain/settings.ts';
+import type { DeployedSettings } from '../adapters/backup/host-files.ts';
 
 type RequiredKey = 'infraEtcd' | 'keyFile' | 'mesos' | 'network' | 'image' | 'socket';
 
@@ -12,6 +13,8 @@ export interface GivenSettings extends Settings {
   readonly keepsJobsWithJupyter?: boolean;
   /** Whether a lease that expires during an overload is acquired again. Under `run`, the operator's supervisor expects an exit. */
   readonly mayRegainLease?: boolean;
+  /** Reads the current deployment on servers. */
+  readonly readDeployed?: () => DeployedSettings;
 }
 
 export type DaemonSettings = Omit<GivenSettings, RequiredKey> & { readonly [K in RequiredKey]: NonNullable<Settings[K]> };

@@ -5,7 +5,7 @@
 
 /** The commands that take `--name`, `--config`, `--socket` or `--endpoint`. */
 const operatorCommand =
-  /^(?:down|status|verify|chaos|ssh|ssh-config|cp|apply|logs|report|inspect|rotate|pause|resume|(?:un)?drain|scale|rebalance|switchover|history|snapshot|recover|token|users|secrets [a-z]+|notify test|credentials|backup|versions|jobs [a-z]+|upgrade)(?= |$)/;
+  /^(?:down|status|verify|chaos|ssh|ssh-config|cp|apply|config|logs|report|inspect|rotate|pause|resume|(?:un)?drain|scale|rebalance|switchover|history|snapshot|recover|token|users|secrets [a-z]+|notify test|credentials|backup|versions|jobs [a-z]+|upgrade)(?= |$)/;
 /** The other commands that take `--name`, except `lab` and `run`, whose hints are not about a running cluster. */
 const namedCommand = /^(?:up|rig (?:up|down)|docker|doctor|gateway|restore|service [a-z]+)(?= |$)/;
 const hintStart = '`./regent ';

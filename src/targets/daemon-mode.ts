@@ -52,6 +52,7 @@ async function localMode(settings: GivenSettings): Promise<DaemonMode> {
 async function serversMode(settings: GivenSettings): Promise<DaemonMode> {
   const { deployedHostNames, deployedHosts, deployedNetworks, deployedReplicas, surveyDeployed } =
     await import('./servers/hosts-feature.ts');
+  const { readPlacement } = await import('./servers/host-service/this-host.ts');
   const { awaitInfraEtcd } = await import('../daemon/features/await-infra-etcd.ts');
   const features = [
     reportsLocal(false),
@@ -66,7 +67,13 @@ async function serversMode(settings: GivenSettings): Promise<DaemonMode> {
   await awaitInfraEtcd(settings.infraEtcd);
   const keepsJobsWithJupyter = settings.kernels !== 'spread';
   return {
-    settings: { ...settings, mayRegainLease: true, keepsJobsWithJupyter, isInspectorTunnelled: settings.inspect.startsWith('127.') },
+    settings: {
+      ...settings,
+      mayRegainLease: true,
+      keepsJobsWithJupyter,
+      readDeployed: () => readPlacement(settings.name).deployment,
+      isInspectorTunnelled: settings.inspect.startsWith('127.'),
+    },
     features,
   };
 }

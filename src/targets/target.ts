@@ -19,6 +19,7 @@ import type { ApproveUpgrade, UpgradePlan } from './operations/upgrade-plan.ts';
 import type { StatusReport, StatusWithoutDaemon } from './status/report.ts';
 import type { getTokens } from '../api/routes/access.ts';
 import type { Infer } from '../api/schema.ts';
+import type { ConfiguredSettings } from '../domain/settings/origins.ts';
 
 /** A selected cluster, which need not be running. Creating a target contacts nothing. */
 export interface Target {
@@ -47,6 +48,8 @@ export interface Target {
   readonly chaos: (request: ChaosRequest) => Promise<readonly RoundSummary[]>;
   /** The settings that the cluster was last started or deployed with, by flag. URLs may contain passwords. */
   readonly startSettings: () => Promise<Readonly<Record<string, string>>>;
+  /** Those settings by their origin. */
+  readonly configuredSettings: () => Promise<ConfiguredSettings>;
   /** The settings that apply where the command line gives none, by flag. */
   readonly savedSettings: () => Promise<Readonly<Record<string, string | undefined>>>;
 }

@@ -19,6 +19,7 @@ const prerequisites = {
   'local/database': [],
   'local/logins': [],
   'local/attacks': [],
+  'local/settings': [],
   'local/storage': [],
   'servers/release': [],
   'servers/upgrade': ['servers/release'],

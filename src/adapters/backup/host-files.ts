@@ -5,8 +5,14 @@ import { dirname, join } from 'node:path';
 import { settingSpecs, type Settings } from '../../domain/settings.ts';
 import { readKeyFile } from '../store/key-file.ts';
 import { isPlainName, type ClusterState } from './manifest.ts';
+import { defaultsOf, pickValues, valuesOf, withoutIdleCache, type SettingValues } from '../../domain/settings/effective.ts';
 
-type Saved = Pick<ClusterState, 'settings' | 'addresses'> & { readonly imageInputs: Readonly<Record<string, string>> };
+type Saved = Pick<ClusterState, 'settings' | 'defaults' | 'addresses'> & { readonly imageInputs: Readonly<Record<string, string>> };
+
+export interface DeployedSettings {
+  readonly values: SettingValues;
+  readonly shareCache?: string;
+}
 
 /** The settings whose file is copied. The key file has its own field, and `credentials` belong to a client. */
 export const fileFlags: readonly string[] = settingSpecs
@@ -20,20 +26,24 @@ export function clusterIdOf(keyFile: string): string {
 /**
  * Reads the key file, settings and TLS files for a backup. A missing file that a setting names is only a warning: it must not keep the
  * users' data from being backed up.
+ *
+ * @param deployed on servers, the deployment, which has settings that the daemon does not get
  */
 export function readHostFiles(
   effective: Settings & { readonly keyFile: string },
   warn: (message: string) => void,
+  deployed?: DeployedSettings,
 ): Omit<ClusterState, 'secrets'> {
   // `up` stores the user's settings beside the key file. They are preferred, because the daemon's effective settings are specific to this
   // machine.
   const stateFolder = dirname(effective.keyFile);
   const isLocal = ['rig.json', 'settings.json'].every((file) => existsSync(join(stateFolder, file)));
-  const saved = isLocal ? (JSON.parse(readFileSync(join(stateFolder, 'settings.json'), 'utf8')) as Saved) : null;
+  const saved = isLocal ? readSaved(stateFolder) : null;
   const settings: Readonly<Record<string, string>> = {
-    ...(saved?.settings ?? changedSettings(effective)),
+    ...pickValues(deployed?.values ?? {}, ({ commands }) => commands.includes('up') && !commands.includes('run')),
+    ...(saved?.settings ?? pickValues(valuesOf(effective), ({ fallback }, value) => value !== String(fallback))),
     nodes: String(effective.nodes),
-    // A restored cluster is not a new one, so it would default to the proxy.
+    // Release 0.6.0 ignores `defaults`, and would restore the cluster with only the proxy.
     ...(effective.egressMode === 'routed' && { 'egress-mode': 'routed' }),
   };
 
@@ -48,6 +58,12 @@ export function readHostFiles(
     deployment: isLocal ? 'up' : 'run',
     keyFile: readFileSync(effective.keyFile, 'base64'),
     settings,
+    defaults: {
+      ...(saved?.defaults ?? defaultsOf(valuesOf(effective), settings)),
+      ...(isLocal && valuesOf({ pool: effective.pool })),
+      ...(deployed && withoutIdleCache({ 'share-cache': deployed.shareCache ?? 'off' }, deployed.values)),
+    },
+    ...(deployed && { deployed: deployed.values }),
     settingFiles,
     addresses: saved?.addresses ?? {},
     tlsFiles: isLocal ? readFolder(join(stateFolder, 'tls')) : {},
@@ -56,9 +72,11 @@ export function readHostFiles(
 
 export const isFile = (path: string): boolean => existsSync(path) && statSync(path).isFile();
 
-function changedSettings(settings: Settings): Record<string, string> {
-  const changed = settingSpecs.filter(({ key, fallback }) => String(settings[key]) !== String(fallback));
-  return Object.fromEntries(changed.map(({ flag, key }) => [flag, String(settings[key])]));
+function readSaved(stateFolder: string): Saved {
+  const read = (file: string): object => JSON.parse(readFileSync(join(stateFolder, file), 'utf8')) as object;
+  const saved = read('settings.json') as Saved;
+  // Up to 0.6.0, `up` saved `storage` and used GlusterFS all the same.
+  return 'storage' in read('rig.json') ? saved : { ...saved, settings: pickValues(saved.settings, ({ flag }) => flag !== 'storage') };
 }
 
 function readFolder(folder: string): Record<string, string> {

@@ -16,6 +16,10 @@ export interface ClusterState {
   readonly secrets: Texts;
   /** Setting values by flag name. */
   readonly settings: Texts;
+  /** The defaults that the cluster ran with. Absent in releases up to 0.6.0. */
+  readonly defaults?: Texts;
+  /** On servers, the values of cluster.yaml at the last deploy. Absent in releases up to 0.6.0. */
+  readonly deployed?: Texts;
   /** The files that the settings name, by flag. */
   readonly settingFiles: Texts;
   /** The ports that `up` picked, by flag. */
@@ -44,7 +48,9 @@ export function parseManifest(json: string, id: string): Manifest {
   const isValid =
     (found.deployment === 'up' || found.deployment === 'run') &&
     [found.keyFile, found.regentVersion, found.repository, found.archiveSha256].every((value) => typeof value === 'string') &&
-    [found.secrets, found.settings, found.settingFiles, found.addresses, found.tlsFiles].every(isTexts);
+    [found.secrets, found.settings, found.settingFiles, found.addresses, found.tlsFiles, found.defaults ?? {}, found.deployed ?? {}].every(
+      isTexts,
+    );
   if (!isValid) throw damagedBackup(id, 'its manifest is invalid');
   return found as Manifest;
 }

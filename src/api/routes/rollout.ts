@@ -9,11 +9,13 @@ import { kernelWaitMs } from './kernel-wait.ts';
 interface ChangeRequest extends Change {
   readonly dryRun?: boolean;
   readonly kernelWaitMs?: number;
+  readonly etcdQuotaMib?: number;
   readonly expected?: Readonly<Record<string, string>> | undefined;
 }
 
 const kernels = s.optional(s.oneOf(...kernelPlacements));
-const container = { image: s.string(), cpus: s.number(), memMib: s.integer() };
+const generation = s.optional(s.integer("Another value replaces every container, which then gets the daemon's current settings"));
+const container = { image: s.string(), cpus: s.number(), memMib: s.integer(), generation };
 
 export const appliedSchema = s.object<AppliedSettings>({ ...container, kernels, logLevel: s.string(), egress: s.optional(s.string()) });
 
@@ -34,10 +36,12 @@ export const applyChange = route({
     image: s.optional(s.string('Must be available to every agent')),
     cpus: s.optional(s.number()),
     memMib: s.optional(s.integer()),
+    generation,
     logLevel: s.optional(s.string()),
     egress: s.optional(s.string('The egress setting, separated by commas')),
     kernels,
     kernelWaitMs,
+    etcdQuotaMib: s.optional(s.integer('Refuse the request if etcd holds more than this')),
     dryRun: s.optional(s.boolean('Only return the plan')),
     expected: s.optional(s.described(s.record(s.string()), "Other settings. The plan warns of those that differ from the daemon's")),
   }),

@@ -9,6 +9,8 @@ import { exitOnInterrupt } from '../../util/interrupted.ts';
 import { kernelWaitOf } from '../../targets/operations/kernel-wait.ts';
 import { warn, printResult, type Output } from '../../util/output.ts';
 import { describePlan, followRollout, rollOut } from '../../targets/operations/rollout.ts';
+import { flagsWhere } from '../../domain/settings/effects.ts';
+import { givenFlag } from '../../targets/operations/change-request.ts';
 
 type ApplyOptions = Options & { readonly abort?: boolean; readonly dryRun?: boolean };
 
@@ -23,7 +25,7 @@ export async function apply(options: ApplyOptions, output: Output): Promise<numb
   const hasChanges = plan.rolloutId !== null || differences(plan.from, plan.to).length > 0 || hostChanges.length > 0;
   if (!output.json) output.out(`${[hasChanges ? 'Plan:' : 'Nothing to change.', ...hostChanges, ...describePlan(plan)].join('\n  ')}\n`);
 
-  exitOnInterrupt(output.err, 'A rollout that has started continues. Repeat the command, or roll back with `./regent apply --abort`.');
+  exitOnInterrupt(output.err, 'A change that has started continues. Repeat the command, or abort a rollout with `./regent apply --abort`.');
   const done = isDryRun ? plan : await execute((prepared) => rollOut(cluster.api, { ...prepared, ...wait }, output));
   for (const warning of done.warnings) if (!plan.warnings.includes(warning)) warn(output, warning);
   if (output.json) output.out(`${JSON.stringify({ name: cluster.name, isDryRun, ...done, hostChanges, warnings: plan.warnings })}\n`);
@@ -32,21 +34,9 @@ export async function apply(options: ApplyOptions, output: Output): Promise<numb
 }
 
 async function abort({ name, api }: Cluster, options: ApplyOptions, output: Output): Promise<number> {
-  const others = [
-    'dryRun',
-    'unset',
-    'data',
-    'cpus',
-    'mem',
-    'image',
-    'notebook',
-    'requirements',
-    'debianPackages',
-    'kernels',
-    'logLevel',
-    'egress',
-  ];
-  if (others.some((key) => options[key] !== undefined)) throw new UsageError('--abort cannot be combined with a setting or --dry-run');
+  const settings = flagsWhere(({ flag, commands }) => commands.includes('up') && flag !== 'name');
+  if (givenFlag(options, ['dry-run', 'unset', ...settings]) !== undefined)
+    throw new UsageError('--abort cannot be combined with a setting or --dry-run');
   const { rolloutId } = await api.call(abortRollout, undefined);
   const rollout = await followRollout(api, rolloutId, output);
   const isRolledBack = rollout.phase === 'rolledBack';

@@ -1,23 +1,31 @@
 import type { Command } from 'commander';
 import { movingKernels, type Act } from './action.ts';
-import { common, withCluster, withKernelTimeout, withTimeout, appendToList, valueOption } from './options.ts';
+import { common, withCluster, withKernelTimeout, withTimeout, appendToList, optionsOf } from './options.ts';
 import { settingSpecs } from '../../domain/settings.ts';
+import { describeEffect } from '../../domain/settings/effects.ts';
 
 const alsoStopsWaiting = '; also stop waiting for the other steps after this long, while the operation continues';
 
 export function addMaintenanceCommands(program: Command, act: Act): void {
   program.commandsGroup('Maintain:');
-  const apply = program.command('apply').optionsGroup('Settings (an omitted one keeps its value):');
-  for (const spec of settingSpecs)
-    if (spec.commands.includes('apply') && spec.flag !== 'name') apply.addOption(valueOption(spec, `${spec.help}: ${spec.allowed}`));
-  apply.option('--unset <SETTING[,SETTING]>', 'return these settings to their defaults', appendToList);
+  const apply = program.command('apply');
+  // It also takes the other options of `up`, to answer with the commands that change them.
+  for (const spec of settingSpecs.filter(({ flag, commands }) => commands.includes('up') && flag !== 'name'))
+    for (const option of optionsOf(spec, ` [${describeEffect(spec)}]`))
+      apply.optionsGroup(spec.heading).addOption(option.hideHelp(!spec.commands.includes('apply')));
+  apply.optionsGroup('Options:').option('--unset <SETTING[,SETTING]>', 'return these settings to their defaults', appendToList);
   common(withKernelTimeout(withCluster(apply)))
-    .description('change memory, CPUs, image, packages, egress, kernel placement or log level, one container at a time')
+    .description('change settings while the cluster keeps serving; an omitted setting keeps its value')
     .option('--dry-run', 'only show the plan')
     .option('--abort', 'roll back the rollout in progress')
-    .addHelpText('after', '\nFor the size, use scale; other settings need down and up.')
+    .addHelpText('after', '\nFor the size, use scale; for the layout, such as --listen or --agents, apply prints the commands.')
     .addHelpText('after', '\nExample:\n  ./regent apply --mem 4G --dry-run')
     .action(movingKernels(act)(async () => (await import('../commands/apply.ts')).apply));
+
+  common(withCluster(program.command('config')))
+    .description('show every effective setting with its origin, without secrets')
+    .addHelpText('after', '\nExample:\n  ./regent config --json')
+    .action(act(async () => (await import('../commands/config.ts')).config));
 
   common(withKernelTimeout(withCluster(program.command('upgrade'))))
     .description("move a running cluster to this command's version of Regent")

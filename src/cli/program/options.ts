@@ -7,7 +7,7 @@ import { settingSpecs, type SettingsCommand, type SettingSpec } from '../../doma
 export const appendToList = (value: string, before?: string): string => (before === undefined ? value : `${before},${value}`);
 
 /** The option of a setting that takes a value. Unless it is repeatable, the last one counts, even for a list. */
-export function valueOption({ flag, placeholder, isList, isRepeatable }: SettingSpec, description: string): Option {
+function valueOption({ flag, placeholder, isList, isRepeatable }: SettingSpec, description: string): Option {
   return new Option(`--${flag} <${placeholder}>`, description).argParser((value: string, before?: string) => {
     if (isRepeatable === true) return appendToList(value, before);
     if (isList === true && before !== undefined && before !== value)
@@ -16,15 +16,18 @@ export function valueOption({ flag, placeholder, isList, isRepeatable }: Setting
   });
 }
 
+/** The option of a setting, and for a switch its negation. */
+export function optionsOf(spec: SettingSpec, remark: string): readonly Option[] {
+  const { flag, placeholder, help, allowed } = spec;
+  if (placeholder !== '') return [valueOption(spec, `${help}: ${allowed}${remark}`)];
+  return [new Option(`--${flag}`, `${help}${remark}`), new Option(`--no-${flag}`, `turn --${flag} off`)];
+}
+
 export function withSettings(command: Command, which: SettingsCommand): Command {
-  for (const spec of settingSpecs) {
-    const { flag, placeholder, help, allowed, fallback, commands, heading } = spec;
-    if (!commands.includes(which)) continue;
-    command.optionsGroup(heading);
-    const standard = fallback === undefined ? '' : ` (default ${String(fallback)})`;
-    const option = placeholder === '' ? new Option(`--${flag}`, help) : valueOption(spec, `${help}: ${allowed}${standard}`);
-    command.addOption(option);
-    if (placeholder === '') command.option(`--no-${flag}`, `turn --${flag} off`);
+  for (const spec of settingSpecs.filter(({ commands }) => commands.includes(which))) {
+    const { placeholder, fallback, heading } = spec;
+    const standard = fallback === undefined || placeholder === '' ? '' : ` (default ${String(fallback)})`;
+    for (const option of optionsOf(spec, standard)) command.optionsGroup(heading).addOption(option);
   }
   // `run` explains why it has no data folders.
   if (which === 'run') command.addOption(new Option('--data <DIR>').hideHelp());

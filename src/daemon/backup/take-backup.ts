@@ -13,8 +13,8 @@ import { isSameCluster, type Backup, type BackupResult, type ClusterIdentity } f
 import { RegentError, errorMessageOf } from '../../domain/errors.ts';
 import { createEvent } from '../../domain/events/catalog.ts';
 import { fence } from '../../domain/fence.ts';
-import type { Settings } from '../../domain/settings.ts';
-import { isActiveFollower, type ClusterStatus } from '../../domain/monitoring/status.ts';
+import { changedAtRunTime } from '../../domain/settings/origins.ts';
+import { isActiveFollower } from '../../domain/monitoring/status.ts';
 import type { ContainerContext } from '../../machines/container/context.ts';
 import type { DaemonContext } from '../context.ts';
 import { failoversSecret } from '../history/store.ts';
@@ -63,24 +63,8 @@ async function readState(daemon: DaemonContext, warn: (message: string) => void)
   const servers = infraEtcdFrom(settings.infraEtcd, settings);
   const secrets = await exportSecrets({ servers, clusterName: settings.name, keyFile: settings.keyFile });
   return {
-    ...readHostFiles({ ...settings, ...changedAtRunTime(daemon.status()) }, warn),
+    ...readHostFiles({ ...settings, ...changedAtRunTime(daemon.status()) }, warn, settings.readDeployed?.()),
     secrets: Object.fromEntries(Object.entries(secrets).filter(([name]) => name !== historySecret && name !== failoversSecret)),
-  };
-}
-
-type LiveSettings = Partial<Pick<Settings, 'nodes' | 'cpus' | 'mem' | 'image' | 'logLevel' | 'kernels' | 'egress'>>;
-
-/** Returns the values of `scale` and `apply`, which override the settings that the daemon started with. */
-export function changedAtRunTime({ size, applied }: Pick<ClusterStatus, 'size' | 'applied'>): LiveSettings {
-  if (applied === undefined) return { nodes: size };
-  return {
-    nodes: size,
-    cpus: applied.cpus,
-    mem: applied.memMib,
-    image: applied.image,
-    logLevel: applied.logLevel as Settings['logLevel'],
-    ...(applied.kernels !== undefined && { kernels: applied.kernels }),
-    ...(applied.egress !== undefined && { egress: applied.egress.split(',') }),
   };
 }
 

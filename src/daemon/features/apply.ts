@@ -8,7 +8,7 @@ import { abortRollout, applyChange } from '../../api/routes/rollout.ts';
 import { planChange } from '../../domain/changes/change-plan.ts';
 import { differences, fromSpec, toSpec, type AppliedSettings, type Change } from '../../domain/changes/changes.ts';
 import { isSameSpec } from '../../domain/containers/container-spec.ts';
-import { RegentError } from '../../domain/errors.ts';
+import { RegentError, UsageError } from '../../domain/errors.ts';
 import { createEvent } from '../../domain/events/catalog.ts';
 import { nameAt } from '../../domain/containers/naming.ts';
 import { isActive, isAdvancing, settledSpec } from '../../domain/changes/rollout.ts';
@@ -56,11 +56,15 @@ export const apply: Feature = (daemon) => {
     return { applied: applied(), rollout: { id, phase, from: fromSpec(from), to: fromSpec(to), reason } };
   });
 
-  api.handle(applyChange, async ({ dryRun = false, expected = {}, kernelWaitMs, ...requested }) => {
+  api.handle(applyChange, async ({ dryRun = false, expected = {}, kernelWaitMs, etcdQuotaMib, ...requested }) => {
     const change = validated(requested);
     requireOpenableHostPorts({ ...settings, egress: change.egress?.split(',') ?? [], egressMode: settings.egressMode ?? 'proxy' });
     await requireServing(actor);
-    const etcdUsedMib = (change.memMib ?? Infinity) < applied().memMib ? await measureEtcd(daemon) : 0;
+    const etcdUsedMib = etcdQuotaMib !== undefined || (change.memMib ?? Infinity) < applied().memMib ? await measureEtcd(daemon) : 0;
+    if (etcdUsedMib > (etcdQuotaMib ?? Infinity))
+      throw new UsageError(`etcd-quota: etcd holds ${etcdUsedMib} MiB, which exceeds ${etcdQuotaMib} MiB`, {
+        next: 'Choose a larger quota, or delete keys and wait for the compaction.',
+      });
     const isLarger = (change.memMib ?? 0) > applied().memMib || (change.cpus ?? 0) > applied().cpus;
     // Without access to Mesos' operator API, a lack of capacity ends in a rollback instead.
     const agents = isLarger ? await agentCapacities(readMesosAccess(settings), capacityTimeoutMs).catch(() => []) : [];
@@ -114,7 +118,7 @@ async function measureEtcd({ actor, nodes, etcdAuthority }: DaemonContext): Prom
   const leader = nodes().find(({ taskId }) => taskId === actor.getSnapshot().context.leader?.taskId);
   const clients = new EtcdClients(etcdAuthority);
   const usage = leader && (await measureMember(clients, leader).finally(() => clients.close()));
-  if (usage == null) throw notNow("cannot lower the memory while etcd's size is unknown");
+  if (usage == null) throw notNow("cannot lower the memory or change the quota while etcd's size is unknown");
   return Math.ceil(usage.usedBytes / 2 ** 20);
 }
 

@@ -3,7 +3,7 @@ import { readMesosAccess } from '../../adapters/mesos/access.ts';
 import { activeAgents } from '../../adapters/mesos/operator.ts';
 import { getSettings, listAgents, readLog } from '../../api/routes/diagnostics.ts';
 import { settingSpecs } from '../../domain/settings.ts';
-import { withoutCredentials } from '../../domain/settings/messages.ts';
+import { shownValue } from '../../domain/settings/effective.ts';
 import type { Feature } from '../context.ts';
 
 export const diagnosticRoutes: Feature = ({ api, settings, recentLogLines, onLogLine }) => {
@@ -11,7 +11,7 @@ export const diagnosticRoutes: Feature = ({ api, settings, recentLogLines, onLog
 
   api.handle(getSettings, async () => {
     const given = settingSpecs.filter(({ key, commands }) => settings[key] !== undefined && !commands.includes('deploy'));
-    return { settings: Object.fromEntries(given.map(({ key, flag }) => [flag, withoutCredentials(String(settings[key]))])) };
+    return { settings: Object.fromEntries(given.map(({ key, flag }) => [flag, shownValue(flag, String(settings[key]))])) };
   });
 
   api.stream(readLog, async ({ lines = Infinity, follow = false }, { send, signal }) => {

@@ -83,7 +83,7 @@ function describe(all: Logins, account: Account): User {
 function serveUsers({ api, accounts, scheduler, settings, emit, status }: Context): void {
   function requireLogins(): void {
     if (settings.logins !== true)
-      throw new UsageError('logins are off', { next: 'Set logins and restart the cluster: down and up --logins, or deploy.' });
+      throw new UsageError('logins are off', { next: 'Turn on the setting logins, which docs/operations/logins.md describes.' });
   }
 
   function invite(lifetimeMs = defaultLinkMs): { stored: Account['invitation']; shown: { url: string; expiresAtMs: number } } {

@@ -10,7 +10,7 @@ export function notifications(survey?: SurveyHosts): Feature {
   return async (daemon) => {
     const { settings, api, store, scheduler, shell, userSecrets, emit, log } = daemon;
     if (settings.notify === undefined) {
-      const next = 'Start the cluster with the setting notify, which docs/operations/notifications.md describes.';
+      const next = 'Add the setting notify, which docs/operations/notifications.md describes.';
       return api.handle(testNotifications, () => Promise.reject(new UsageError('notifications are not configured', { next })));
     }
     const { createNotifier } = await import('../notifications/notifier.ts');

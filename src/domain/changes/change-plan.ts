@@ -61,13 +61,19 @@ function requireCapacity({ cpusMillis, memMillis }: Need, { agents, view }: Runn
 }
 
 function rolloutFor(
-  { image, cpus, memMib, kernels, logLevel, egress }: Change,
+  { image, cpus, memMib, generation, kernels, logLevel, egress }: Change,
   { applied, rollout: latest, view }: RunningCluster,
 ): Rollout | null {
-  const changesContainers = (image ?? cpus ?? memMib) !== undefined;
+  const changesContainers = (image ?? cpus ?? memMib ?? generation) !== undefined;
   if (!changesContainers && ((kernels ?? logLevel ?? egress) !== undefined || !isActive(latest))) return null;
   const target = (base: Omit<AppliedSettings, 'logLevel'>): Rollout['to'] =>
-    toSpec({ image: image ?? base.image, cpus: cpus ?? base.cpus, memMib: memMib ?? base.memMib });
+    toSpec({
+      ...base,
+      image: image ?? base.image,
+      cpus: cpus ?? base.cpus,
+      memMib: memMib ?? base.memMib,
+      ...(generation !== undefined && { generation }),
+    });
 
   if (latest !== undefined && isActive(latest)) {
     if (isSameSpec(target(fromSpec(latest.to)), latest.to)) return latest;

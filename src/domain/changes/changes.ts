@@ -7,6 +7,8 @@ export interface ContainerSettings {
   readonly image: string;
   readonly cpus: number;
   readonly memMib: number;
+  /** See `ContainerSpec`. */
+  readonly generation?: number;
 }
 
 export interface AppliedSettings extends ContainerSettings {
@@ -37,13 +39,16 @@ export interface RolloutStatus extends Omit<Rollout, 'from' | 'to' | 'superseded
   readonly to: ContainerSettings;
 }
 
-export function toSpec({ image, cpus, memMib }: ContainerSettings): ContainerSpec {
-  return { image, cpusMillis: Math.round(cpus * 1000), memMillis: memMib * 1000 };
+export function toSpec({ image, cpus, memMib, generation }: ContainerSettings): ContainerSpec {
+  return { image, cpusMillis: Math.round(cpus * 1000), memMillis: memMib * 1000, ...(generation !== undefined && { generation }) };
 }
 
-export function fromSpec({ image, cpusMillis, memMillis }: ContainerSpec): ContainerSettings {
-  return { image, cpus: cpusMillis / 1000, memMib: memMillis / 1000 };
+export function fromSpec({ image, cpusMillis, memMillis, generation }: ContainerSpec): ContainerSettings {
+  return { image, cpus: cpusMillis / 1000, memMib: memMillis / 1000, ...(generation !== undefined && { generation }) };
 }
+
+/** A generation that no container has: the id of the next rollout. */
+export const nextGeneration = (latest: Pick<Rollout, 'id'> | undefined): number => (latest?.id ?? 0) + 1;
 
 /** The settings that differ, by their flag names. */
 export function differences(from: AppliedSettings, to: AppliedSettings): readonly { flag: string; from: string; to: string }[] {

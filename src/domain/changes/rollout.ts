@@ -65,7 +65,7 @@ export function settledSpec(configured: ContainerSpec, rollout: Rollout | undefi
   const outcome = rollout.phase === 'complete' ? rollout.to : rollout.from;
   const pick = <K extends keyof ContainerSpec>(key: K): ContainerSpec[K] =>
     knownSpecs(rollout).some((spec) => spec[key] === configured[key]) ? outcome[key] : configured[key];
-  return { image: pick('image'), cpusMillis: pick('cpusMillis'), memMillis: pick('memMillis') };
+  return { ...outcome, image: pick('image'), cpusMillis: pick('cpusMillis'), memMillis: pick('memMillis') };
 }
 
 /** The spec for the next launch. An untested spec goes only to a container that the quorum does not need. */

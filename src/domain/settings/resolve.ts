@@ -33,6 +33,12 @@ export function readSetting(
   throw new UsageError(`${place}: "${excerpt(items[bad] ?? given)}" is not allowed${position}`, { next: `Give ${allowed}.` });
 }
 
+/** The values that the sources give, by flag. */
+export function givenValues(sources: readonly SettingSource[]): Readonly<Record<string, string>> {
+  const entries = sources.flatMap(({ values }) => Object.entries(values));
+  return Object.fromEntries(entries.filter((entry): entry is [string, string] => entry[1] !== undefined));
+}
+
 /** Reads all sources in order; an invalid value is an error even if a later source overrides it. */
 export function readSettings(sources: readonly SettingSource[]): Settings {
   const settings: Record<string, unknown> = {};

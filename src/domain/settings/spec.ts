@@ -3,6 +3,12 @@
 /** Commands that take settings as options. */
 export type SettingsCommand = 'up' | 'run' | 'rig' | 'gateway' | 'apply' | 'deploy';
 
+/**
+ * What a new value needs on a running cluster: nothing (`live`), a restart of the `gateway` or the `daemon`, a `rollout` of the containers,
+ * the command `scale`, or a stop and a `start`.
+ */
+export type EffectStep = 'live' | 'gateway' | 'daemon' | 'rollout' | 'scale' | 'start';
+
 export type JsonSchema = Readonly<Record<string, unknown>>;
 
 /** A type of value. Only its canonical text is saved and compared. */
@@ -34,15 +40,24 @@ export interface Setting<K extends string, T> extends ValueKind<T> {
   readonly fallback: T;
   /** The commands that have it as an option. Every command accepts it in a file or the environment. */
   readonly commands: readonly SettingsCommand[];
+  /** The steps by which a new value takes effect, in their order. Every option of `up` has some. */
+  readonly effect: readonly EffectStep[];
 }
 
-type Details = Pick<Setting<string, unknown>, 'help' | 'commands'> & Partial<Record<'flag' | 'placeholder' | 'allowed', string>>;
+type Details = Pick<Setting<string, unknown>, 'help' | 'commands'> &
+  Partial<Pick<Setting<string, unknown>, 'flag' | 'placeholder' | 'allowed' | 'effect'>>;
 
-/** Declares a setting. The flag defaults to the key in kebab case. A setting without `fallback` is optional. */
+/**
+ * Declares a setting. The flag defaults to the key in kebab case. A setting without `fallback` is optional. Its effect decides
+ * whether it is an option of `apply`.
+ */
 export function setting<K extends string, T>(key: K, kind: ValueKind<T>, details: Details & { fallback: NoInfer<T> }): Setting<K, T>;
 export function setting<K extends string, T>(key: K, kind: ValueKind<T>, details: Details): Setting<K, T | undefined>;
 export function setting<K extends string, T>(key: K, kind: ValueKind<T>, details: Details): Setting<K, T | undefined> {
-  return { key, flag: key.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`), fallback: undefined, ...kind, ...details };
+  const { effect = [], commands } = details;
+  const flag = key.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`);
+  const isApplied = effect.some((step) => step !== 'scale' && step !== 'start');
+  return { key, flag, fallback: undefined, ...kind, ...details, effect, commands: isApplied ? [...commands, 'apply'] : commands };
 }
 
 /** Groups settings under a heading of `--help`. */

@@ -18,6 +18,7 @@ import { requireRoot } from '../../util/require-root.ts';
 import { exitOnInterrupt } from '../../util/interrupted.ts';
 import type { Options } from '../../config/options.ts';
 import { backupPrograms, provideNeeds } from '../../provision/needs/needs.ts';
+import { pickValues } from '../../domain/settings/effective.ts';
 
 /**
  * Restores a backup for a cluster of `regent run`.
@@ -35,8 +36,12 @@ export async function restoreForRun(request: RestoreRequest, output: Output): Pr
   requireEmptyShare(share, backup.id);
   if (`${folder}/`.startsWith(`${share}/`)) throw new UsageError('--config-dir is inside the share, which belongs to the notebook user');
   const { values, files } = relocateSettings(job, folder, output);
+  const defaults = pickValues(
+    manifest.defaults ?? {},
+    ({ commands, fallback }, value) => commands.includes('run') && value !== String(fallback),
+  );
   // A backup omits `egress: none`, which is the default everywhere but with `run`.
-  const document = override({ egress: 'none', ...values, name, 'key-file': join(folder, 'key') }, options);
+  const document = override({ egress: 'none', ...defaults, ...values, name, 'key-file': join(folder, 'key') }, options);
   const settings = readSettings([{ place: (flag) => `the restored setting ${flag}`, values: document }]);
   refuseNotebookDir(settings);
   refuseData(settings);

@@ -10,6 +10,7 @@ import { needsLocalCluster } from '../operations/misplaced.ts';
 import { runIfApproved } from '../operations/upgrade-plan.ts';
 import type { Cluster, Target } from '../target.ts';
 import { readCredentials } from './credentials-file.ts';
+import { pickValues } from '../../domain/settings/effective.ts';
 
 /** `name` is `undefined` if only the daemon knows it. */
 export type ExternalSelection =
@@ -32,6 +33,8 @@ export function externalTarget(selection: ExternalSelection, config: unknown, cl
     return apiCluster(name, api);
   }
 
+  const startSettings: Target['startSettings'] = async () => (await (await connect()).api.call(getSettings, undefined)).settings;
+
   return {
     connect,
     connectForBackup: connect,
@@ -49,7 +52,12 @@ export function externalTarget(selection: ExternalSelection, config: unknown, cl
       if (request.fault !== 'kill-leader') throw needsLocalCluster(`chaos ${request.fault}`);
       return (await import('../operations/kill-leader.ts')).killLeaderRounds(await connect(), request);
     },
-    startSettings: async () => (await (await connect()).api.call(getSettings, undefined)).settings,
+    startSettings,
+    async configuredSettings() {
+      const running = await startSettings();
+      const given = pickValues(running, ({ fallback }, value) => value !== String(fallback));
+      return { applies: ({ commands }) => commands.includes('run'), given, defaults: {}, running };
+    },
     savedSettings: async () => ({}),
   };
 }

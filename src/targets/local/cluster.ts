@@ -51,7 +51,7 @@ export function localCluster(name: string): Cluster {
     requireOperatorApi() {
       if (isFirstRelease()) throw upgradeRequired(name);
     },
-    restartAdvice: (option) => `run \`./regent down\` and \`./regent up ${option}\``,
+    restartAdvice: (option) => `run \`./regent apply ${option}\``,
   };
 }
 

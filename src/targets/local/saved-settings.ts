@@ -7,15 +7,17 @@ import { settingSpecs, type SettingSpec } from '../../domain/settings.ts';
 import { writeDurably } from '../../util/files.ts';
 import type { LocalCluster, ClusterPaths } from './description.ts';
 import { attempt } from '../../util/attempt.ts';
+import type { SettingValues } from '../../domain/settings/effective.ts';
 
 const format = 1;
 
-/** Values as text, by flag name. */
-export type SettingValues = Readonly<Record<string, string>>;
+export type { SettingValues };
 
 export interface SavedSettings {
-  /** What the user set. Defaults are not saved, so they follow the release and the machine. */
+  /** What the user set. */
   readonly settings: SettingValues;
+  /** The defaults that the cluster runs with. Absent in releases up to 0.6.0. */
+  readonly defaults?: SettingValues;
   /** The `listen` and `inspect` addresses last used. A port that Regent picked is reused if it is still free. */
   readonly addresses: SettingValues;
   /** What the image was made from: the text of the `requirements` file, or the id of the `image` archive. */
@@ -47,12 +49,12 @@ export function readSavedSettings(folders: Folders, cluster: Layout | null): Sav
       next: `${fix}, or run \`./regent up --reset\` with the options that you want.`,
     });
   };
-  const { format: found, settings, addresses, imageInputs } = parseObject(readFileSync(file, 'utf8'));
+  const { format: found, settings, defaults, addresses, imageInputs } = parseObject(readFileSync(file, 'utf8'));
   if (typeof found === 'number' && found > format)
     return refuse(`has format ${found}, and this release reads format ${format}`, 'Use the release that wrote it');
-  if (found !== format || !isValues(settings) || !isValues(addresses) || !isValues(imageInputs))
+  if (found !== format || !isValues(settings) || !isValues(defaults ?? {}) || !isValues(addresses) || !isValues(imageInputs))
     return refuse('is damaged', 'Restore the file');
-  return { settings, addresses, imageInputs };
+  return { settings, ...(isValues(defaults) && { defaults }), addresses, imageInputs };
 }
 
 /** Replaces the file atomically and durably. */

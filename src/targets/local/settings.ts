@@ -18,7 +18,6 @@ import {
 } from './description.ts';
 import { accessOf } from '../../adapters/calico/datastore.ts';
 import { infraEtcdOf } from './infra-etcd.ts';
-import { savedSettingsFile } from './saved-settings.ts';
 import { zooKeeperServers } from './zookeeper.ts';
 import { formatAddress, overlaps } from '../../util/ipv4.ts';
 
@@ -91,7 +90,7 @@ export interface HostState {
   readonly former: LocalCluster | null;
   /** The networks that the host and other clusters use. */
   readonly taken: readonly TakenNet[];
-  /** Whether there are files or settings from an earlier start or a restore. */
+  /** Whether there is a share from an earlier start. */
   readonly hasData?: boolean;
 }
 
@@ -238,7 +237,7 @@ export function linkName(cluster: string, part: string): string {
 export const isClusterLink = (link: string): boolean => /^rg[0-9a-f]{8}/.test(link);
 
 function readSurroundings(name: string): HostState {
-  const hasData = [savedSettingsFile, 'storage.json'].some((file) => existsSync(join(clusterPaths(name).state, file)));
+  const hasData = existsSync(join(clusterPaths(name).state, 'storage.json'));
   return { standing: readDescription(name), former: readFormerDescription(name), taken: takenNets(name), hasData };
 }
 

@@ -3,8 +3,8 @@ import { requireRoot } from '../../util/require-root.ts';
 import type { Cluster, Target } from '../target.ts';
 import { readClusterFiles, readConfig } from './access/cluster-files.ts';
 import { localCluster } from './cluster.ts';
-import { clusterPaths } from './description.ts';
-import { readSavedSettings, type SettingValues } from './saved-settings.ts';
+import { clusterPaths, readFormerDescription } from './description.ts';
+import { readSavedSettings, savedSpecs, type SettingValues } from './saved-settings.ts';
 
 export function localTarget(name: string): Target {
   const connect = async (): Promise<Cluster> => localCluster(name);
@@ -37,6 +37,19 @@ export function localTarget(name: string): Target {
     async startSettings() {
       requireRoot();
       return readConfig(name) ?? savedSettings();
+    },
+    async configuredSettings() {
+      requireRoot();
+      // A name without any cluster gets the usual error.
+      const cluster = readFormerDescription(name) ?? readClusterFiles(name).cluster;
+      const { settings, defaults, addresses } = readSavedSettings(clusterPaths(name), cluster);
+      const layout = { 'share-cache': (await import('./settings.ts')).shareCacheOf(cluster), 'egress-mode': cluster.egressMode ?? 'proxy' };
+      return {
+        applies: (spec) => savedSpecs.includes(spec),
+        given: settings,
+        defaults: defaults ?? layout,
+        running: readConfig(name) ?? { ...addresses, pool: cluster.pool, image: cluster.image },
+      };
     },
     savedSettings,
   };

@@ -1,11 +1,13 @@
 /** The change that an `apply` command line requests. */
 import type { Change, ChangePlan } from '../../domain/changes/changes.ts';
 import { UsageError } from '../../domain/errors.ts';
-import { readSettings, settingSpecs, type Settings, type SettingSource } from '../../domain/settings.ts';
+import { givenValues, readSettings, settingSpecs, type Settings, type SettingSource } from '../../domain/settings.ts';
 import type { Options } from '../../config/options.ts';
-import { sourcesOf } from '../../config/sources.ts';
+import { camelCase, sourcesOf } from '../../config/sources.ts';
 import { warn, type Output } from '../../util/output.ts';
 import { refuseData } from '../../domain/settings/topics/notebooks.ts';
+import { pickValues } from '../../domain/settings/effective.ts';
+import { flagsWhere, isChangedByApi } from '../../domain/settings/effects.ts';
 
 export interface ChangeRequest {
   /** The tag of an image that is not built yet may be provisional. */
@@ -19,8 +21,19 @@ export interface ChangeRequest {
 }
 
 /** The first of these flags that is on the command line. */
-function givenFlag(options: Options, flags: readonly string[]): string | undefined {
-  return flags.find((flag) => options[settingSpecs.find((spec) => spec.flag === flag)?.key ?? flag] !== undefined);
+export function givenFlag(options: Options, flags: readonly string[]): string | undefined {
+  return flags.find((flag) => options[camelCase(flag)] !== undefined);
+}
+
+/** The options of `apply` that only the host of a local cluster can carry out. */
+const hostFlags = flagsWhere((spec) => spec.commands.includes('up') && spec.flag !== 'name' && !isChangedByApi(spec));
+
+function refuseHostFlags(options: Options, next: string): void {
+  const flag = givenFlag(options, hostFlags);
+  if (flag !== undefined)
+    throw new UsageError(`--${flag} cannot be changed through the daemon's API`, {
+      next: flag === 'nodes' ? 'Run `./regent scale N`.' : next,
+    });
 }
 
 /** The selected settings that need no new image, as a change for the daemon. */
@@ -46,15 +59,16 @@ export function externalRequest(options: Options): ChangeRequest {
     });
   const sources = sourcesOf(options, process.env);
   refuseData(readSettings(sources));
-  const given = (flag: string): string | undefined => sources.findLast(({ values }) => values[flag] !== undefined)?.values[flag];
+  refuseHostFlags(options, 'Set it in the configuration file, and restart the daemons and gateways. The containers keep running.');
   const change = { image: readSettings(sources).image, ...givenChange(sources) };
-  const expected = settingSpecs
-    .filter(({ flag, commands }) => commands.includes('run') && !commands.includes('apply') && flag !== 'socket')
-    .flatMap(({ flag }) => (given(flag) === undefined ? [] : [[flag, given(flag) ?? ''] as const]));
-  return { change, expected: Object.fromEntries(expected), execute: (rollOut) => rollOut(change) };
+  const expected = pickValues(
+    givenValues(sources),
+    (spec) => spec.commands.includes('run') && !isChangedByApi(spec) && !['name', 'socket'].includes(spec.flag),
+  );
+  return { change, expected, execute: (rollOut) => rollOut(change) };
 }
 
-const applicable = ['cpus', 'mem', 'kernels', 'log-level', 'egress'];
+const applicable = flagsWhere((spec) => isChangedByApi(spec) && spec.flag !== 'image');
 
 /**
  * `apply` for a deployment. As in `deploy`, a value in the file counts only if it was edited, so that an unchanged file undoes nothing.
@@ -71,6 +85,7 @@ export function serversRequest(options: Options, deployed: Readonly<Record<strin
     throw new UsageError(`--${refused} does not apply to a cluster that is deployed on servers`, {
       next: 'Edit its file and run `./regent deploy FILE`, which uploads the image and replaces one container at a time.',
     });
+  refuseHostFlags(options, 'Set it in the cluster file, and run `./regent deploy FILE`, which changes one host at a time.');
   const sources = sourcesOf(options, process.env).map((source, index) => {
     const isFile = index === 0 && options['config'] !== undefined;
     const given = Object.entries(source.values).filter(([flag, value]) => !isFile || value !== deployed?.[flag]);

@@ -54,8 +54,11 @@ export async function rollOut(client: ApiClient, change: Change & KernelWaitRequ
   return plan;
 }
 
-/** Prints the rollout's events until it is complete or rolled back. */
-export async function followRollout(client: ApiClient, id: number, output: Output): Promise<RolloutStatus> {
+/**
+ * Prints the rollout's events until it is complete or rolled back.
+ * @param isOpen whether to keep following
+ */
+export async function followRollout(client: ApiClient, id: number, output: Output, isOpen = isActive): Promise<RolloutStatus> {
   let printedMs: number | undefined;
   let deadlineMs = performance.now() + stalledMs;
   const reportKernels = kernelReporter(output);
@@ -75,8 +78,8 @@ export async function followRollout(client: ApiClient, id: number, output: Outpu
       throw new RegentError('REGENT_ROLLOUT_REPLACED', `rollout ${id} was superseded by rollout ${rollout.id}`, {
         next: 'Run `./regent status`.',
       });
-    if (rollout !== undefined && !isActive(rollout)) {
-      await client.until(isOperational, { timeoutMs: settleMs }).catch(() => undefined);
+    if (rollout !== undefined && !isOpen(rollout)) {
+      if (!isActive(rollout)) await client.until(isOperational, { timeoutMs: settleMs }).catch(() => undefined);
       return rollout;
     }
     if (performance.now() > deadlineMs)

@@ -1,9 +1,10 @@
 /** A cluster.yaml resolved against the hosts. It is plain JSON without secrets, and every host stores a copy. */
 import { readSettings, type Settings } from '../../domain/settings.ts';
+import { flagsWhere, isChangedByApi } from '../../domain/settings/effects.ts';
 
 export const controlHostCount = 3;
 /** The flags that `scale` and `apply` change in a running daemon. Changing them needs no restart. */
-export const liveFlags: readonly string[] = ['nodes', 'cpus', 'mem', 'kernels', 'log-level', 'egress', 'image'];
+export const liveFlags: readonly string[] = flagsWhere((spec) => isChangedByApi(spec) || spec.effect.includes('scale'));
 
 export interface Host {
   /** 1 to 254, fixed for life. A replacement gets a new index, even at the same address. */

@@ -8,6 +8,7 @@ import type { Target } from '../target.ts';
 import { deployedCluster, type Connection } from './access/cluster.ts';
 import type { DeployedSelection } from './access/selection.ts';
 import { serversCluster } from './cluster.ts';
+import type { Deployment } from './deployment.ts';
 
 const defaultLogLines = 1_000;
 
@@ -23,6 +24,11 @@ export function serversTarget(selection: DeployedSelection, { name, config }: Op
       process.stderr.write(printable(`regent: using the deployment on ${selection.ssh.hosts.join(', ')}\n`));
     isChoiceKnown = true;
     return deployedCluster(selection, throughHost);
+  }
+
+  async function readDeployment(): Promise<Deployment> {
+    const { refresh, deployment } = (await open()).servers;
+    return refresh().catch(deployment);
   }
 
   return {
@@ -52,10 +58,10 @@ export function serversTarget(selection: DeployedSelection, { name, config }: Op
       return (await import('../operations/kill-leader.ts')).killLeaderRounds(serversCluster(await open()), request);
     },
     async startSettings() {
-      const { refresh, deployment } = (await open()).servers;
-      const { values, shareCache = 'off', egressMode = 'proxy' } = await refresh().catch(deployment);
+      const { values, shareCache = 'off', egressMode = 'proxy' } = await readDeployment();
       return { ...values, 'share-cache': shareCache, 'egress-mode': egressMode };
     },
+    configuredSettings: async () => (await import('./access/settings.ts')).deployedSettings(await readDeployment()),
     savedSettings: async () => ({}),
   };
 }

@@ -65,7 +65,7 @@ export const daemonFaults = {
       const victim = await activeDaemon(cluster);
       if (cluster.parts.list().filter(({ role, pid }) => role.startsWith('daemon') && pid !== null).length < 2)
         throw new RegentError('REGENT_CHAOS', 'this fault needs a standby daemon', {
-          next: `Run ${hint('down', cluster.name)}, then ${hint('up --standbys 1', cluster.name)}.`,
+          next: `Run ${hint('apply --standbys 1', cluster.name)}.`,
         });
       const next = takeoverCheck(cluster, victim);
       cluster.parts.signal(victim.pid, 'SIGSTOP');

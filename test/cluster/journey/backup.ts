@@ -11,11 +11,15 @@ import { asUser, eventually } from '../rig/lifecycle/etcd-client.ts';
 import { healthy, name, regent } from '../rig/test-cluster.ts';
 import { assertDataKept, folderAndLogins, folderOwner, notebookFolder, workFolder } from './cluster.ts';
 import { assertLoginHasSecret, setSecret } from './secrets.ts';
+import { effectiveValues } from '../../support/effective-settings.ts';
 
 const repository = join(workFolder, 'backups');
 const passwordFile = join(workFolder, 'backup-password');
 const repositoryOptions = ['--repository', repository, '--password-file', passwordFile];
 let savedMemMib: number | undefined;
+/** Each start measures the stalls, and the restore names the others. */
+const readSettings = () => effectiveValues(regent, /^(stall-ms|notebook-dir|logins|oidc-.*|notify)$/);
+let originalSettings: object;
 
 export function backupTests(): void {
   test('after a restart with a repository, the schedule takes the first backup', async () => {
@@ -35,6 +39,7 @@ export function backupTests(): void {
   test('restic alone extracts notebooks and home files from a manual backup', async () => {
     await asUser('echo later >/shared/notebooks/later.txt');
     const { id } = JSON.parse(await regent('backup', '--json')) as { id: string };
+    originalSettings = await readSettings();
     const dump = `restic --no-cache -r "$1" -p "$2" dump --tag backup=${id} --path /files.tar latest /files.tar | tar -xO "$3"`;
     const extract = (file: string): Promise<string> =>
       command('sh', ['-c', dump, 'sh', repository, passwordFile, file], { timeoutMs: 120_000 });
@@ -57,6 +62,7 @@ export function restoreTests(): void {
     await assertDataKept();
     await assertLoginHasSecret();
     assert.equal((await healthy()).applied?.memMib, savedMemMib);
+    assert.deepEqual(await readSettings(), originalSettings);
     const file = join(notebookFolder, 'later.txt');
     assert.deepEqual([readFileSync(file, 'utf8'), statSync(file).uid], ['later\n', folderOwner]);
     assert.match(await regent('jobs list'), /^nightly .* paused /m);

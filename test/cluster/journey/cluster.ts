@@ -1,8 +1,6 @@
 /** The cluster of the local journey, and the user's data that every step must keep. */
 import assert from 'node:assert/strict';
 import { rmSync, statSync } from 'node:fs';
-import { steadyLoad } from '../../../bench/steady-load.ts';
-import { GatewayClient } from '../../../src/adapters/gateway-client.ts';
 import { commandVersion } from '../../../src/provision/versions/manifest.ts';
 import { readStatusOf } from '../../../src/targets/local/access/api.ts';
 import { readClusterFiles } from '../../../src/targets/local/access/cluster-files.ts';
@@ -13,6 +11,7 @@ import { writeNotebook } from '../../support/job-notebooks.ts';
 import { startReceivers } from '../../support/receivers.ts';
 import { loginOptions } from '../attacks/logins-cluster.ts';
 import { asUser } from '../rig/lifecycle/etcd-client.ts';
+import { underLoad } from '../rig/operations/apply-settings.ts';
 import { notebookDirOptions } from '../rig/operations/notebook-dir.ts';
 import { healthy, listen, name, regent, startCluster } from '../rig/test-cluster.ts';
 
@@ -28,8 +27,7 @@ process.on('exit', () => receivers[Symbol.dispose]());
 const folderOptions = notebookDirOptions();
 export const notebookFolder = folderOptions[1] ?? assert.fail('the options name no folder');
 export const folderOwner = statSync(notebookFolder).uid;
-/** The upgraded cluster has only the egress proxy, and the restored one opts in to routing. */
-export const folderAndLogins = [...folderOptions, ...loginOptions, '--notify', receivers.file, '--egress-mode', 'routed'];
+export const folderAndLogins = [...folderOptions, ...loginOptions, '--notify', receivers.file];
 
 /** The token of the cluster's first start. */
 let token = '';
@@ -53,19 +51,7 @@ export async function assertDataKept(): Promise<void> {
   assert.match(await regent('jobs list'), /^nightly +nightly\.ipynb /m);
 }
 
-export async function assertNoRequestFails(work: () => Promise<unknown>): Promise<void> {
-  const gateway = new GatewayClient(listen, undefined);
-  const load = steadyLoad(gateway, token, 5);
-  try {
-    await work();
-    const { requests, failures } = await load.stop();
-    assert.deepEqual(failures, []);
-    assert.ok(requests > 0);
-  } finally {
-    await load.stop();
-    await gateway.close();
-  }
-}
+export const assertNoRequestFails = (work: () => Promise<unknown>): Promise<number> => underLoad(token, work);
 
 /** Returns whether an earlier step has left a healthy cluster of this checkout's version. */
 async function isReusable(): Promise<boolean> {

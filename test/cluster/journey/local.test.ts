@@ -9,6 +9,7 @@ import { networkAttacks } from '../attacks/network.ts';
 import { hostDatabaseTests } from '../rig/operations/databases.ts';
 import { dataFolderTests } from '../rig/operations/data-folders.ts';
 import { egressTests } from '../rig/operations/egress.ts';
+import { settingsUnderLoadTests } from '../rig/operations/apply-settings.ts';
 import { removeCluster } from '../rig/test-cluster.ts';
 import { backupTests, purgeTests, restoreTests } from './backup.ts';
 import { useCluster, useClusterWithFolderAndLogins } from './cluster.ts';
@@ -45,5 +46,6 @@ describe('the local journey', () => {
   step('local/database', hostDatabaseTests, useClusterWithFolderAndLogins);
   step('local/logins', loginTests, useClusterWithFolderAndLogins);
   step('local/attacks', attacks, useClusterWithFolderAndLogins);
+  step('local/settings', settingsUnderLoadTests, useClusterWithFolderAndLogins);
   step('local/storage', storageTests);
 });

@@ -7,6 +7,8 @@ import { test } from 'node:test';
 import { accountsSecret } from '../../../src/adapters/backup/manifest.ts';
 import { BackupRepository } from '../../../src/adapters/backup/repository.ts';
 import { restoreShare } from '../../../src/adapters/backup/restore-share.ts';
+import { settingsToRestore } from '../../../src/targets/local/restore/settings.ts';
+import { createOutput } from '../../../src/util/output.ts';
 import { newFolder } from './fixtures.ts';
 
 const fixture = join(import.meta.dirname, '../../fixtures/cluster-0.6.0');
@@ -21,6 +23,11 @@ test('a backup of 0.6.0 gives its settings, secrets, accounts, files and etcd ke
 
   const manifest = await repository.readManifest(backup);
   assert.partialDeepStrictEqual(manifest.settings, { ...readJson('settings.json').settings, 'egress-mode': 'routed' });
+  const silent = createOutput({ json: false, quiet: true, redraw: false }, process.stdout, { write: () => true });
+  assert.deepEqual(await settingsToRestore({ name: 'r060', manifest }, manifest.settings, {}, silent), {
+    settings: manifest.settings,
+    defaults: { 'share-cache': 'off' },
+  });
   assert.equal(manifest.keyFile, readFileSync(join(fixture, 'key'), 'base64'));
   assert.match(atob(manifest.settingFiles['notify'] ?? ''), /^webhook: /);
   assert.partialDeepStrictEqual(JSON.parse(manifest.secrets['user-secrets'] ?? '').secrets, readJson('secrets.json').secrets);

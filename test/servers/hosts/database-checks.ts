@@ -11,7 +11,8 @@ import { until } from '../../support/deadline.ts';
 
 const host = 'db.site.test';
 
-export async function checkDatabase(cluster: DeployedCluster, client: JupyterClient): Promise<void> {
+/** @param meanwhile runs once the database is allowed, and resolves to the client that reads it */
+export async function checkDatabase(cluster: DeployedCluster, client: JupyterClient, meanwhile = async () => client): Promise<void> {
   const { site, name } = cluster;
   const enter = ['nsenter', '--net', `--target=${site.workstation.namespace.pid}`];
   await using postgres = await startPostgres({ port: 5432, address: siteAddress(2), names: [host], enter });
@@ -30,6 +31,7 @@ password = "${postgres.password}"${connectPostgres(host, 5432, postgres)}${readP
   await site.onAll(`echo '${siteAddress(2)} ${host}' >>/etc/hosts`);
   try {
     await cluster.run('apply', '--egress', `${host}:5432`);
+    const reader = await meanwhile();
     // Each container is on another host, which has its own router.
     const probe = `nc -zw 20 ${host} 5432 && ! nc -vzw 20 ${host} 5433 2>&1 && regent-egress`;
     for (const k of [0, 1, 2]) {
@@ -42,7 +44,7 @@ password = "${postgres.password}"${connectPostgres(host, 5432, postgres)}${readP
       );
       assert.match(output, /refused.*db\.site\.test:5433 is not listed/s);
     }
-    assert.equal(await client.runCell(code), salesRows);
+    assert.equal(await reader.runCell(code), salesRows);
     assert.deepEqual(await site.onAll('cat /etc/resolv.conf'), resolvers);
   } finally {
     await site.onAll(`sed -i ${singleQuote(`/ ${host}$/d`)} /etc/hosts`);

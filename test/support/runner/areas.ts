@@ -64,7 +64,7 @@ export const areas = {
     paths: /notify|notification/,
     cases: ['local/notifications', teamTutorial('with the database stopped and the daemon killed')],
   },
-  'rolling changes': { commands: ['apply'], paths: /apply|rollout|changes/, cases: ['local/apply'] },
+  'rolling changes': { commands: ['apply', 'config'], paths: /apply|rollout|changes/, cases: ['local/apply', 'local/settings'] },
   egress: {
     commands: [],
     paths: /egress/,

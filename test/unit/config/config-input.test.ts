@@ -169,7 +169,7 @@ test('a mistyped path is pointed out before the advice to stop a running cluster
     const change = (path) => () =>
       mergeSettings([{ place: String, values: { [flag]: path } }], {}, { saved: {}, running: { [flag]: '/a' } });
     assert.throws(change('/regent-test/typo'), { next: /^"\/regent-test\/typo" does not exist/ });
-    assert.throws(change(import.meta.dirname), { next: /^Run .*regent down/ });
+    assert.throws(change(import.meta.dirname), { next: flag.startsWith('backup') ? /^Run .*regent apply/ : /^Run .*regent down/ });
   }
 });
 

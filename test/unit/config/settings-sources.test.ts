@@ -25,7 +25,7 @@ describe('a stopped cluster', () => {
   const saved = { tls: 'true', mem: '700', nodes: '5' };
   const up = upWith({ saved, running: {} });
 
-  test('starts with its saved settings, and saves no defaults', () => {
+  test('starts with its saved settings, and does not count defaults among them', () => {
     assert.deepEqual(up({}).settings, { ...readSettings([]), tls: true, mem: 700, nodes: 5 });
     assert.deepEqual(up({}).explicit, saved);
   });
@@ -77,11 +77,13 @@ describe('a running cluster', () => {
     ['--unset', () => up({ unset: 'allow-control' }), /^--unset would change allow-control/],
   ];
   for (const [source, change, message] of changes)
-    test(`refuses a change by ${source}`, () => assert.throws(change, { code: 'REGENT_USAGE', message, next: /regent down/ }));
+    test(`refuses a change by ${source}`, () => assert.throws(change, { code: 'REGENT_USAGE', message, next: /regent apply/ }));
 
   test('points to apply only for a setting that it can change', () => {
     assert.throws(() => up({ mem: '2G' }), { next: /^Run `.\/regent apply --mem 2048`/ });
-    assert.throws(() => up({ hostNames: 'lab' }), { next: /^Run `.\/regent down`/ });
+    assert.throws(() => up({ hostNames: 'lab', calicoBin: '/usr', unset: 'mem' }), {
+      next: /^Run `.\/regent down` and then `.\/regent up --unset mem --host-names lab --calico-bin \/usr`/,
+    });
   });
 
   test('points to scale for another size', () => {

@@ -11,6 +11,7 @@ export const apiSettings = topic('Operator API:', [
   setting('apiListen', listenAddressLike(7443), {
     help: 'also serve the API on TLS, to clients with a certificate',
     commands: ['up', 'run'],
+    effect: ['daemon'],
   }),
   setting('endpoint', endpoints, {
     placeholder: 'URL[,URL]',

@@ -9,11 +9,13 @@ export const availabilitySettings = topic('Availability and etcd:', [
     help: "etcd's heartbeat interval, in milliseconds; auto: a tenth of election-ms if that is set, else 90 to 100",
     fallback: 'auto',
     commands: ['up', 'run'],
+    effect: ['daemon', 'rollout'],
   }),
   setting('electionMs', orWord('auto', milliseconds(25, 50_000)), {
     help: "etcd's election timeout in milliseconds, at least five heartbeats; auto derives it from stall-ms (see `status --verbose`)",
     fallback: 'auto',
     commands: ['up', 'run'],
+    effect: ['daemon', 'rollout'],
   }),
   setting('stallMs', milliseconds(0, 60_000), {
     help: 'expected scheduling, disk or network stall on the agents, in milliseconds; `up` measures it',
@@ -24,26 +26,31 @@ export const availabilitySettings = topic('Availability and etcd:', [
     help: 'whether etcd syncs its writes to disk; auto does not, because a lost container is never restarted',
     fallback: 'auto',
     commands: ['up', 'run'],
+    effect: ['daemon', 'rollout'],
   }),
   setting('etcdQuota', mebibytes(16, maxEtcdQuotaMib), {
     help: 'size of the keys in etcd above which it refuses puts, in MiB (default: an eighth of mem, at most 256)',
     commands: ['up', 'run'],
+    effect: ['daemon', 'rollout'],
   }),
   setting('standby', oneOf('warm', 'cold'), {
     help: 'warm preloads Jupyter in every container for a fast failover; cold saves that memory (for daemons, see standbys)',
     fallback: 'warm',
     commands: ['up', 'run'],
+    effect: ['daemon'],
   }),
   setting('kernels', oneOf(...kernelPlacements), {
     placeholder: 'WHERE',
     help: 'where new kernels start: on the leader, or spread by free memory, followers first',
     fallback: 'leader',
-    commands: ['up', 'run', 'apply'],
+    commands: ['up', 'run'],
+    effect: ['live'],
   }),
   setting('checkpoints', oneOf('opt-in', 'all'), {
     help: 'which notebooks save their variables after each cell; opt-in: those that run %load_ext regent',
     fallback: 'opt-in',
     commands: ['up', 'run'],
+    effect: ['daemon'],
   }),
   setting('onQuorumLoss', oneOf(...quorumLossPolicies), {
     placeholder: 'WHAT',
@@ -52,16 +59,19 @@ export const availabilitySettings = topic('Availability and etcd:', [
       'accept-loss, always; ask, only on `regent recover`',
     fallback: 'auto',
     commands: ['up', 'run'],
+    effect: ['daemon'],
   }),
   setting('standbys', wholeNumber(0, 2), {
     help: 'number of standby daemons that can take over from the active one (for Jupyter, see standby)',
     fallback: 0,
     commands: ['up'],
+    effect: ['gateway', 'daemon'],
   }),
   setting('masters', oneOf(1, 3), {
     placeholder: 'N',
     help: 'number of embedded Mesos masters; 3 installs ZooKeeper for their election',
     fallback: 1,
     commands: ['up'],
+    effect: ['start'],
   }),
 ]);

@@ -5,6 +5,7 @@ import { duration, matching, orWord, path, pathOrUrl, wholeNumber, withAliases }
 
 const dayMs = 86_400_000;
 const commands = ['up', 'run'] as const;
+const effect = ['daemon'] as const;
 
 const location: ValueKind<string> = {
   ...pathOrUrl(),
@@ -31,10 +32,10 @@ const retention = orWord<'all', number | string>('all', {
 });
 
 export const backupSettings = topic('Backup:', [
-  setting('backupRepository', location, { help: 'restic repository for backups', commands }),
-  setting('backupPasswordFile', path(), { help: "the repository's password (mode 0600)", commands }),
-  setting('backupCredentialsFile', path(), { help: 'S3 or SFTP credentials, as NAME=VALUE lines (mode 0600)', commands }),
-  setting('backupInterval', interval, { help: 'time between scheduled backups, at least a minute', fallback: '1d', commands }),
-  setting('backupTime', timeOfDay, { help: 'time of day from which backup-interval counts', commands }),
-  setting('backupKeep', retention, { help: 'backups to keep', fallback: 14, commands }),
+  setting('backupRepository', location, { help: 'restic repository for backups', commands, effect }),
+  setting('backupPasswordFile', path(), { help: "the repository's password (mode 0600)", commands, effect }),
+  setting('backupCredentialsFile', path(), { help: 'S3 or SFTP credentials, as NAME=VALUE lines (mode 0600)', commands, effect }),
+  setting('backupInterval', interval, { help: 'time between scheduled backups, at least a minute', fallback: '1d', commands, effect }),
+  setting('backupTime', timeOfDay, { help: 'time of day from which backup-interval counts', commands, effect }),
+  setting('backupKeep', retention, { help: 'backups to keep', fallback: 14, commands, effect }),
 ]);

@@ -56,17 +56,20 @@ export const egressSettings = topic('Egress:', [
   setting('egress', egress, {
     help: 'what notebooks may reach (`run` defaults to direct)',
     fallback: ['none'],
-    commands: ['up', 'run', 'apply'],
+    commands: ['up', 'run'],
+    effect: ['live'],
   }),
   setting('egressMode', oneOf('routed', 'proxy'), {
     help: 'routed serves every TCP client, proxy only those that use http_proxy (a new cluster defaults to routed)',
     commands: ['up'],
+    effect: ['start'],
   }),
-  setting('egressProxy', proxyUrl, { help: "the site's HTTP proxy", commands: ['up', 'run'] }),
+  setting('egressProxy', proxyUrl, { help: "the site's HTTP proxy", commands: ['up', 'run'], effect: ['daemon'] }),
   setting('egressNoProxy', listOf(isHostEntry, normalizeHost), {
     placeholder: 'HOST[,HOST]',
     help: 'hosts to reach without egress-proxy',
     allowed: 'hosts, as in egress',
     commands: ['up', 'run'],
+    effect: ['daemon'],
   }),
 ]);

@@ -4,6 +4,7 @@ import { setting, topic } from '../spec.ts';
 import { anyText, duration, listOf, matching, onOff, path } from '../values.ts';
 
 const commands = ['up', 'run'] as const;
+const effect = ['daemon'] as const;
 /** Plain HTTP is safe only on loopback. With the URL of the discovery document, openid-client would not check the issuer. */
 const issuerUrl = matching(
   /^(https:\/\/[^\s/?#@]+|http:\/\/(localhost|127\.0\.0\.1)(:\d+)?)(\/[^\s?#]*)?$/,
@@ -16,19 +17,24 @@ const requiredKeys = new Set(['logins', 'oidcIssuer', 'oidcClientId', 'oidcSecre
 
 export const loginSettings = topic('Logins:', [
   // It has no default, because an earlier release refuses to take over a cluster with a setting that it does not know.
-  setting('logins', onOff, { help: 'users log in, instead of sharing the token', commands: [...commands, 'gateway'] }),
-  setting('oidcIssuer', issuerUrl, { help: 'OpenID Connect issuer', placeholder: 'URL', allowed: 'an HTTPS URL', commands }),
-  setting('oidcClientId', anyText, { help: 'client id at that provider', commands }),
-  setting('oidcSecretFile', path(), { help: 'its client secret (mode 0600)', commands }),
-  setting('oidcEditors', rules, { help: 'who signs on as an editor', commands }),
-  setting('oidcViewers', rules, { help: 'who signs on as a viewer', commands }),
-  setting('oidcGroupsClaim', anyText, { help: 'the claim for group rules, if not groups', placeholder: 'CLAIM', commands }),
-  setting('oidcScopes', scopes, { help: 'scopes to request besides openid and email', placeholder: 'SCOPES', commands }),
-  setting('oidcAllowUnverified', onOff, { help: 'group rules also admit users without a verified email', commands }),
+  setting('logins', onOff, {
+    help: 'users log in, instead of sharing the token',
+    commands: [...commands, 'gateway'],
+    effect: ['gateway', 'daemon'],
+  }),
+  setting('oidcIssuer', issuerUrl, { help: 'OpenID Connect issuer', placeholder: 'URL', allowed: 'an HTTPS URL', commands, effect }),
+  setting('oidcClientId', anyText, { help: 'client id at that provider', commands, effect }),
+  setting('oidcSecretFile', path(), { help: 'its client secret (mode 0600)', commands, effect }),
+  setting('oidcEditors', rules, { help: 'who signs on as an editor', commands, effect }),
+  setting('oidcViewers', rules, { help: 'who signs on as a viewer', commands, effect }),
+  setting('oidcGroupsClaim', anyText, { help: 'the claim for group rules, if not groups', placeholder: 'CLAIM', commands, effect }),
+  setting('oidcScopes', scopes, { help: 'scopes to request besides openid and email', placeholder: 'SCOPES', commands, effect }),
+  setting('oidcAllowUnverified', onOff, { help: 'group rules also admit users without a verified email', commands, effect }),
   setting('oidcRecheck', duration(60_000, 30 * 86_400_000), {
     help: 'a user who is disabled at the provider loses access within this time',
     allowed: 'a duration from 1m to 30d',
     commands,
+    effect,
   }),
 ]);
 

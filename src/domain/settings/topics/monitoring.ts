@@ -18,12 +18,18 @@ export const monitoringSettings = topic('Monitoring:', [
     placeholder: 'LEVEL',
     help: 'daemon log level',
     fallback: 'info',
-    commands: ['up', 'run', 'gateway', 'apply'],
+    commands: ['up', 'run', 'gateway'],
+    effect: ['live'],
   }),
-  setting('notify', notifyFile, { help: 'where to report failed jobs and outages (mode 0600)', commands: ['up', 'run'] }),
+  setting('notify', notifyFile, {
+    help: 'where to report failed jobs and outages (mode 0600)',
+    commands: ['up', 'run'],
+    effect: ['daemon'],
+  }),
   setting('metrics', orWord('off', listenAddressLike(9750)), {
     help: "address of the daemon's Prometheus metrics; the gateway uses the next port, and standby daemons those after it",
     commands: ['up', 'run', 'gateway'],
+    effect: ['gateway', 'daemon'],
   }),
   setting(
     'storageBricks',
@@ -39,10 +45,12 @@ export const monitoringSettings = topic('Monitoring:', [
     help: 'address of the inspector',
     fallback: '127.0.0.1:0',
     commands: ['up', 'run'],
+    effect: ['gateway', 'daemon'],
   }),
   setting('allowControl', onOff, {
     help: 'allow sending events to the statecharts from the URL of `regent inspect --control`',
     fallback: false,
     commands: ['up', 'run'],
+    effect: ['daemon'],
   }),
 ]);

@@ -19,20 +19,24 @@ export const notebookSettings = topic('Notebooks:', [
   setting('notebookDir', path('DIR'), {
     help: "a folder of this machine to use as Jupyter's root (default: one on the share)",
     commands: ['up', 'rig'],
+    effect: ['start'],
   }),
   setting('data', dataEntries, {
     help: 'folders of the host to show in every container, read-only without :rw (repeatable)',
-    commands: ['up', 'apply'],
+    commands: ['up'],
+    effect: ['live'],
   }),
   setting('keepOutputs', withAliases(oneOf('on', 'off'), { ...offAliases, true: 'on', yes: 'on' }), {
     help: 'write the output of cells to the notebook, even if no page is open (default: on)',
     commands,
+    effect: ['daemon'],
   }),
   setting('versionsSize', withAliases(mebibytes(0, 1024 ** 2), { off: '0', false: '0', no: '0' }), {
     help: 'space on the share for earlier versions and deleted files, in MiB; 0 keeps none (default: 1024)',
     commands,
+    effect: ['daemon'],
   }),
-  setting('timezone', timeZone, { help: 'time zone of kernels, terminals and jobs (default: UTC)', commands }),
+  setting('timezone', timeZone, { help: 'time zone of kernels, terminals and jobs (default: UTC)', commands, effect: ['daemon'] }),
 ]);
 
 /**

@@ -6,7 +6,7 @@ import { unsupportedByDaemon } from '../../../api/errors.ts';
 import type { Change } from '../../../domain/changes/changes.ts';
 import { RegentError, UsageError } from '../../../domain/errors.ts';
 import { isActive } from '../../../domain/changes/rollout.ts';
-import { defaultMemoryMib, externalMesosMemoryMib, settingSpecs } from '../../../domain/settings.ts';
+import { defaultMemoryMib, externalMesosMemoryMib, givenValues } from '../../../domain/settings.ts';
 import { recordPendingChange, saveSettings, settlePendingChange, type SettingsUpdate } from '../apply/pending-change.ts';
 import { clusterPaths, type LocalCluster } from '../description.ts';
 import { saveImageArchive, savedArchivePath } from '../image-archives.ts';
@@ -33,12 +33,20 @@ import { checkDataFolders, showDataFolders } from '../data-folders.ts';
 import { upkeepLockWaitMs, withLock } from '../../../util/lock.ts';
 import { provideNeeds } from '../../../provision/needs/needs.ts';
 import { dataPrograms, imageToBuild } from '../needs.ts';
+import { flagsWhere, needsRestart, needsStep } from '../../../domain/settings/effects.ts';
+import { kernelWaitOf } from '../../operations/kernel-wait.ts';
+import { resumeRestart } from '../apply/resume-restart.ts';
 
-const changeable = settingSpecs.filter(({ commands }) => commands.includes('apply')).map(({ flag }) => flag);
+const changeable = flagsWhere(({ commands }) => commands.includes('apply'));
 
 export async function localRequest({ name, api }: Cluster, options: Options, output: Output): Promise<ChangeRequest> {
   if (readUpgradeRecord(name) !== null)
     throw new RegentError('REGENT_NOT_NOW', 'an upgrade is unfinished', { next: 'Finish it with `./regent upgrade` first.' });
+  const sources = sourcesOf({ ...options, name }, process.env, { imageIsPath: true });
+  const given = changeable.filter((flag) => flag in givenValues(sources));
+  // Closing egress must not wait for another change's busy kernels.
+  const isLive = given.length > 0 && given.every((flag) => needsStep([flag], 'live'));
+  if (!isLive && options['dryRun'] !== true) await resumeRestart(name, output);
   const { rollout, applied, size } = await api.status();
   if (applied === undefined) throw unsupportedByDaemon();
   await settlePendingChange(name);
@@ -46,11 +54,11 @@ export async function localRequest({ name, api }: Cluster, options: Options, out
   const { cluster, settings: config } = readClusterFiles(name);
   const saved = readSavedSettings(clusterPaths(name), cluster);
   const fixed = Object.entries(valuesInEffect(cluster, config)).filter(([flag]) => !changeable.includes(flag));
-  const sources = sourcesOf({ ...options, name }, process.env, { imageIsPath: true });
-  const merged = mergeSettings(sources, options, { saved: saved.settings, running: Object.fromEntries(fixed) });
-  const { settings, explicit, inherited } = merged;
+  const merged = mergeSettings(sources, options, { saved: saved.settings, defaults: saved.defaults, running: Object.fromEntries(fixed) });
+  const { settings, explicit, inherited, defaults } = merged;
   if (cluster.notebookDir !== undefined) refuseNamedFiles(cluster.notebookDir.path, settings, options['config']);
-  const isNamed = (flag: string): boolean => !(flag in inherited) && (flag in explicit || flag in saved.settings);
+  const isNamed = (flag: string): boolean =>
+    !(flag in { ...inherited, ...defaults }) && flag in { ...explicit, ...saved.settings, ...saved.defaults };
 
   // Without any setting, `apply` follows the rollout in progress, or picks up a changed requirements file.
   const readsImage = imageFlags.some(isNamed) || (!changeable.some(isNamed) && !isActive(rollout));
@@ -68,12 +76,16 @@ export async function localRequest({ name, api }: Cluster, options: Options, out
   if (isNamed('egress')) refuseNeighbourPorts(name, settings.egress);
   if (isNamed('data')) requireSameVersion(name);
   const shown = recordedFolders(clusterPaths(name));
-  // The image's files must not be in a data folder either.
-  const folders = isNamed('data') || imageFlags.some(isNamed) ? await checkDataFolders(merged, options['config']) : shown;
+  // No file that a setting names may be in a data folder.
+  const namesFile = [...imageFlags, ...flagsWhere((spec) => needsRestart(spec) && spec.isPath !== undefined)].some(isNamed);
+  const folders = isNamed('data') || namesFile ? await checkDataFolders(merged, options['config']) : shown;
   const added = folders.filter((folder) => !shown.some((each) => isDeepStrictEqual(each, folder)));
   const removed = shown.filter(({ given }) => !folders.some((each) => each.given === given));
   const savedValues = (flags: readonly string[]): SettingsUpdate['saved'] =>
     Object.fromEntries(flags.filter(isNamed).map((flag) => [flag, explicit[flag] ?? null]));
+  const restarting = flagsWhere(needsRestart).filter(isNamed);
+  const restart =
+    restarting.length === 0 ? null : await (await import('../apply/plan-restart.ts')).planRestart(merged, savedValues(restarting), output);
 
   async function loadImage(): Promise<string> {
     const phase = phasesOf(output);
@@ -90,10 +102,15 @@ export async function localRequest({ name, api }: Cluster, options: Options, out
   return {
     change,
     hostChanges: [
+      ...(restart?.steps ?? []),
       ...added.map((folder) => `data: show ${describeFolder(folder)}`),
       ...removed.map(({ given }) => `data: stop showing ${given}`),
     ],
     async execute(rollOut) {
+      // The build comes first, because it can still refuse a package.
+      const isLoaded = change.image === undefined || isSameImage || (isActive(rollout) && rollout?.to.image === change.image);
+      const prepared = isLoaded ? change : { ...change, image: await loadImage() };
+      await restart?.run(kernelWaitOf(options));
       if (isNamed('data')) {
         if (folders.length > 0) await provideNeeds({ programs: dataPrograms }, output);
         await withLock(name, upkeepLockWaitMs, async () => {
@@ -102,8 +119,6 @@ export async function localRequest({ name, api }: Cluster, options: Options, out
         });
         for (const problem of dataProblems(clusterPaths(name))) warn(`warning: ${problem}`);
       }
-      const isLoaded = change.image === undefined || isSameImage || (isActive(rollout) && rollout?.to.image === change.image);
-      const prepared = isLoaded ? change : { ...change, image: await loadImage() };
       const { rolloutId, isResumed, to } = await planRollout(api, prepared);
       // An earlier rollout may have finished while the image was built.
       await settlePendingChange(name);

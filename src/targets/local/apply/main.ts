@@ -1,10 +1,15 @@
-/** main.ts NAME: waits for the outcome of the cluster's pending change, and saves it. */
+/** main.ts NAME: finishes the cluster's pending changes, and saves their outcome. */
 import { setTimeout as delay } from 'node:timers/promises';
 import { hasCode } from '../../../api/errors.ts';
+import { createOutput, describeError } from '../../../util/output.ts';
 import { settlePendingChange } from './pending-change.ts';
+import { resumeRestart } from './resume-restart.ts';
 
+const [, , name = ''] = process.argv;
+const output = createOutput({ json: false, quiet: true, redraw: false });
 try {
-  while (!(await settlePendingChange(process.argv[2] ?? ''))) await delay(1_000);
+  await resumeRestart(name, output);
+  while (!(await settlePendingChange(name))) await delay(1_000);
 } catch (error) {
-  if (!hasCode(error, 'REGENT_NO_DAEMON')) throw error;
+  if (!hasCode(error, 'REGENT_NO_DAEMON')) output.err(describeError(error));
 }

@@ -11,11 +11,12 @@ import { readDescription, clusterPaths, writeDescription } from '../description.
 import { removeOtherArchives } from '../image-archives.ts';
 import { pruneImages } from '../images.ts';
 import { withLock } from '../../../util/lock.ts';
-import { readSavedSettings, writeSavedSettings, type SettingValues } from '../saved-settings.ts';
+import { readDaemonConfig, readSavedSettings, writeSavedSettings, type SettingValues } from '../saved-settings.ts';
 import { pendingChangeFile } from './watch.ts';
+import { defaultsOf, pickValues } from '../../../domain/settings/effective.ts';
 
 /** Values by flag; `null` removes a setting. */
-type Patch = Readonly<Record<string, string | null>>;
+export type Patch = Readonly<Record<string, string | null>>;
 
 export interface SettingsUpdate {
   readonly saved: Patch;
@@ -68,9 +69,14 @@ export function saveSettings(name: string, update: SettingsUpdate): Promise<void
 function write(name: string, { saved, daemon, imageInputs }: SettingsUpdate): void {
   const folders = clusterPaths(name);
   const before = readSavedSettings(folders, readDescription(name));
-  writeSavedSettings(folders, { ...before, settings: patched(before.settings, saved), ...(imageInputs && { imageInputs }) });
   const config = join(folders.run, 'regent.yaml');
   writeDurably(config, stringify(patched(parse(readFileSync(config, 'utf8')) as Record<string, unknown>, daemon)), 0o600);
+  const settings = patched(before.settings, saved);
+  const effective = readDaemonConfig(folders) ?? {};
+  const taken = pickValues(defaultsOf(effective, settings), ({ flag }) => flag in saved);
+  const defaults = before.defaults && { ...pickValues(before.defaults, ({ flag }) => !(flag in saved)), ...taken };
+  const addresses = { ...before.addresses, ...pickValues(effective, ({ flag }) => flag === 'inspect' && flag in saved) };
+  writeSavedSettings(folders, { ...before, settings, addresses, ...(defaults && { defaults }), ...(imageInputs && { imageInputs }) });
 }
 
 function patched<T>(values: Readonly<Record<string, T>>, patch: Patch): Record<string, T | string> {

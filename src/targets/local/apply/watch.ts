@@ -1,8 +1,9 @@
-/** Lets the upkeep service save the outcome of a rollout whose `apply` was interrupted. */
+/** Lets the upkeep service finish a change whose `apply` was interrupted. */
 import { spawn } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { clusterPaths } from '../description.ts';
+import { restartRecordFile } from './restart-record.ts';
 
 const checkEveryMs = 5_000;
 
@@ -13,7 +14,7 @@ export const pendingChangeFile = (name: string): string => join(clusterPaths(nam
 export function watchPendingChange(name: string): void {
   const later = (): unknown => setTimeout(check, checkEveryMs);
   const check = (): unknown =>
-    existsSync(pendingChangeFile(name))
+    existsSync(pendingChangeFile(name)) || existsSync(restartRecordFile(name))
       ? spawn(process.execPath, [join(import.meta.dirname, 'main.ts'), name], { stdio: 'inherit' })
           .on('error', () => undefined)
           .on('close', later)

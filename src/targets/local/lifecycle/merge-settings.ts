@@ -13,12 +13,17 @@ import {
 import { excerpt, suggestSetting } from '../../../domain/settings/messages.ts';
 import { shellQuote } from '../../../util/shell.ts';
 import { savedSpecs, type SettingValues } from '../saved-settings.ts';
+import { pickValues, shownValue } from '../../../domain/settings/effective.ts';
 
 export interface ExistingSettings {
   readonly saved: SettingValues;
+  readonly defaults?: SettingValues | undefined;
   /** The values in effect, which cannot change. A key with the value `undefined` is a setting that is in effect as "not set". */
   readonly running: SettingSource['values'];
 }
+
+/** New values by flag; `undefined` drops a setting. */
+type Changes = SettingSource['values'];
 
 export interface MergedSettings {
   readonly settings: Settings;
@@ -26,10 +31,12 @@ export interface MergedSettings {
   readonly explicit: SettingValues;
   /** The subset of `explicit` that comes from an earlier `up`. */
   readonly inherited: SettingValues;
+  /** The stored defaults that still apply. */
+  readonly defaults: SettingValues;
 }
 
 /**
- * Given settings override saved ones; `--reset` and `--unset` drop saved ones.
+ * Given settings override saved ones, and those override the stored defaults. `--reset` and `--unset` drop both.
  *
  * @param sources file, environment and options, in rising precedence
  * @throws {UsageError} if a value is invalid or unsafe, or the result differs from what is running
@@ -37,7 +44,7 @@ export interface MergedSettings {
 export function mergeSettings(
   sources: readonly SettingSource[],
   options: Readonly<Record<string, unknown>>,
-  { saved, running }: ExistingSettings,
+  { saved, defaults: stored = {}, running }: ExistingSettings,
 ): MergedSettings {
   const { name, tlsCert } = readSettings(sources);
   if (options['tls'] === false && tlsCert !== undefined)
@@ -45,6 +52,8 @@ export function mergeSettings(
   const dropped = droppedBy(options);
   const given: Record<string, string> = {};
   const inherited: Record<string, string> = {};
+  const changes: Record<string, string | undefined> = {};
+  let refused: { readonly spec: SettingSpec; readonly place: string } | undefined;
   for (const spec of savedSpecs) {
     const { flag } = spec;
     const source = sources.findLast(({ values }) => values[flag] !== undefined);
@@ -53,16 +62,20 @@ export function mergeSettings(
     const place = source?.place(flag) ?? dropped.get(flag);
     if (value !== undefined) given[flag] = value;
     else if (before !== undefined && place === undefined) inherited[flag] = before;
-    if (place !== undefined && flag in running && value !== before && !isInEffect(spec, value, running[flag]))
-      throw changeRefused(name, place, spec, running[flag], value);
+    if (place === undefined || value === before || (flag in running && isInEffect(spec, value, running[flag]))) continue;
+    changes[flag] = value;
+    if (flag in running) refused ??= { spec, place };
   }
+  if (refused !== undefined) throw changeRefused(name, refused.place, refused.spec, running[refused.spec.flag], changes);
+  const explicit = { ...inherited, ...given };
+  const defaults = pickValues(stored, ({ flag }) => !(flag in explicit) && !dropped.has(flag));
   const settings = readSettings([
-    { place: (flag) => `the saved setting ${flag}`, values: inherited },
+    { place: (flag) => `the saved setting ${flag}`, values: { ...defaults, ...inherited } },
     ...sources,
     { place: (flag) => `the setting ${flag} of the running cluster`, values: running },
   ]);
   requireSafeAddresses(settings);
-  return { settings, explicit: { ...inherited, ...given }, inherited };
+  return { settings, explicit, inherited, defaults };
 }
 
 /** The option that drops each saved setting, by flag. */
@@ -89,26 +102,33 @@ function isInEffect({ flag, read, fallback }: SettingSpec, wanted: string | unde
   return normalized(wanted) === normalized(running) || (wanted === 'false' && normalized(running) === 'null');
 }
 
-function changeRefused(name: string, place: string, spec: SettingSpec, running?: string, wanted?: string): UsageError {
+function changeRefused(name: string, place: string, spec: SettingSpec, running: string | undefined, changes: Changes): UsageError {
   const { flag, fallback, placeholder } = spec;
+  const wanted = changes[flag];
   const current = running ?? fallback?.toString();
   const subject = place === `--${flag}` ? place : `${place} would change ${flag}`;
-  const state = current === undefined ? 'without it' : `with ${current}, not ${wanted ?? 'the default'}`;
+  const state =
+    current === undefined ? 'without it' : `with ${shownValue(flag, current)}, not ${shownValue(flag, wanted ?? 'the default')}`;
   // Otherwise the user would stop the cluster, and only then learn of a typo.
   const isMissing = wanted !== undefined && ['FILE', 'DIR'].includes(placeholder) && !existsSync(wanted);
-  const change = `${isMissing ? `"${wanted}" does not exist, so check the path first. ` : ''}${howToChange(name, flag, wanted)}`;
+  const change = `${isMissing ? `"${wanted}" does not exist, so check the path first. ` : ''}${howToChange(name, changes)}`;
   return new UsageError(`${subject}: the cluster ${name} runs ${state}`, {
     next: flag === 'nodes' ? `Run ${hint(`scale ${wanted ?? String(fallback)}`, name)} instead.` : change,
   });
 }
 
-/**
- * The next step after a running cluster has refused a change.
- *
- * @param wanted `undefined` if the setting is to be dropped
- */
-export function howToChange(name: string, flag: string, wanted: string | undefined): string {
-  const restart = `${hint('down', name)} and then ${hint('up', name)} with this change. Data and other settings are kept.`;
-  const canRoll = wanted !== undefined && savedSpecs.some((spec) => spec.flag === flag && spec.commands.includes('apply'));
-  return canRoll ? `Run ${hint(`apply --${flag} ${shellQuote(wanted)}`, name)}, or ${restart}` : `Run ${restart}`;
+/** The commands that make the changes which a running cluster has refused. */
+export function howToChange(name: string, changes: Changes): string {
+  const specs = savedSpecs.filter(({ flag }) => flag in changes);
+  const options = specs.map((spec) => asOption(spec, changes[spec.flag])).join(' ');
+  if (specs.every(({ commands }) => commands.includes('apply'))) return `Run ${hint(`apply ${options}`, name)}.`;
+  const up = specs.every(({ commands }) => commands.includes('up')) ? hint(`up ${options}`, name) : `${hint('up', name)} with this change`;
+  return `Run ${hint('down', name)} and then ${up}. Data and other settings are kept.`;
+}
+
+/** A value as it would be typed. Credentials in a URL are hidden. */
+export function asOption({ flag, placeholder }: SettingSpec, value: string | undefined): string {
+  if (value === undefined) return `--unset ${flag}`;
+  if (placeholder === '') return value === 'true' ? `--${flag}` : `--no-${flag}`;
+  return `--${flag} ${shellQuote(value.replace(/(?<!^sftp:)\/\/.*@/, '//…@'))}`;
 }

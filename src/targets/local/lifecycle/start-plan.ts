@@ -1,8 +1,8 @@
 /** What `up` and `rig up` start: the settings, and the inputs of the image. */
 import { existsSync } from 'node:fs';
+import { totalmem } from 'node:os';
 import { UsageError } from '../../../domain/errors.ts';
-import { readSettings, type SettingSource } from '../../../domain/settings.ts';
-import { shellQuote } from '../../../util/shell.ts';
+import { defaultMemoryMib, readSettings, type Settings, type SettingSource } from '../../../domain/settings.ts';
 import { clusterPids } from '../cgroups.ts';
 import { readFormerDescription, readDescription, requireKnownState, clusterPaths, type LocalCluster } from '../description.ts';
 import {
@@ -22,11 +22,12 @@ import { refuseNeighbourPorts } from '../neighbour-ports.ts';
 import { restoreRecordPath } from '../restore/record.ts';
 import { shareCacheOf } from '../settings.ts';
 import { mergeKeepingStorage } from '../share/setting.ts';
-import { howToChange, type MergedSettings } from './merge-settings.ts';
+import { asOption, howToChange, type MergedSettings } from './merge-settings.ts';
 import type { Output } from '../../../util/output.ts';
 import { imageArchive } from '../../../provision/image/provide.ts';
 import { sourcesOf } from '../../../config/sources.ts';
 import { requireOpenableHostPorts } from '../../../domain/settings/host-ports.ts';
+import { defaultsOf, valuesOf } from '../../../domain/settings/effective.ts';
 
 /** The settings that determine the node image. */
 export const imageFlags: readonly string[] = ['image', 'notebook', 'requirements', 'debian-packages'];
@@ -54,7 +55,8 @@ export function planStart(options: Readonly<Record<string, unknown>>, output: Ou
   const running = afterStop || clusterPids(name).length === 0 ? null : readDescription(name);
   const config = running === null ? null : readConfig(name);
   const saved = readSaved(name, cluster, options['reset'] === true);
-  const merged = mergeKeepingStorage(sources, options, { saved: saved.settings, running: valuesInEffect(running, config) }, cluster);
+  const existing = { saved: saved.settings, defaults: saved.defaults, running: valuesInEffect(running, config) };
+  const merged = mergeKeepingStorage(sources, options, existing, cluster);
   if (merged.settings.notebookDir !== undefined) refuseNamedFiles(merged.settings.notebookDir, merged.settings, options['config']);
   if (cluster !== null)
     requireOpenableHostPorts({ ...merged.settings, egressMode: merged.settings.egressMode ?? cluster.egressMode ?? 'proxy' });
@@ -79,19 +81,40 @@ export function planStart(options: Readonly<Record<string, unknown>>, output: Ou
   const addresses = Object.entries(saved.addresses).filter(
     ([flag]) => options['reset'] !== true && saved.settings[flag] === merged.explicit[flag],
   );
-  const plan = { ...merged, runningImage, previousRequirements, addresses: Object.fromEntries(addresses) };
+  const plan = {
+    ...withFittingMemory(merged, totalmem() / 1024 ** 2, warn),
+    runningImage,
+    previousRequirements,
+    addresses: Object.fromEntries(addresses),
+  };
   const isSameImage = imageFlags.every((flag) => saved.settings[flag] === merged.explicit[flag]);
   if (cluster?.isVersioned === true && isSameImage && isCommandInCopy())
     return { ...plan, imageInputs: saved.imageInputs, lastImage: cluster.image };
   return { ...plan, imageInputs: readImageInputs(merged, saved, warn) };
 }
 
-/** Saves the settings. Call it only once they have proved usable, so that a refused `up` leaves the saved ones unchanged. */
-export function savePlan({ settings, explicit, addresses, imageInputs }: StartPlan): void {
+/** Drops the stored default of `mem` if the containers would not fit, as on a smaller machine. Each agent offers half of the machine. */
+export function withFittingMemory(merged: MergedSettings, machineMib: number, warn: (message: string) => void): MergedSettings {
+  const { mem: stored, ...defaults } = merged.defaults;
+  const { mem = 0, nodes, agents } = merged.settings;
+  const fits = nodes * mem <= machineMib && agents * Math.floor(machineMib / 2 / mem) >= nodes;
+  if (stored === undefined || fits || mem <= defaultMemoryMib(machineMib, nodes)) return merged;
+  warn(`warning: mem returns to its default, because this machine has no room for ${nodes} containers of ${mem} MiB`);
+  return { ...merged, defaults, settings: { ...merged.settings, mem: undefined } };
+}
+
+/**
+ * Saves the settings. Call it only once they have proved usable, so that a refused `up` leaves the saved ones unchanged.
+ *
+ * @param effective the daemon's settings, if one starts
+ */
+export function savePlan({ settings, explicit, defaults, addresses, imageInputs }: StartPlan, effective?: Settings): void {
   // The number of agents and the notebook folder may come from an interrupted `up`, and the shared storage depends on them.
   const agents = settings.agents === readSettings([]).agents ? {} : { agents: String(settings.agents) };
   const folder = settings.notebookDir === undefined ? {} : { 'notebook-dir': settings.notebookDir };
-  writeSavedSettings(clusterPaths(settings.name), { settings: { ...explicit, ...agents, ...folder }, addresses, imageInputs });
+  const given = { ...explicit, ...agents, ...folder };
+  const taken = effective === undefined ? defaults : defaultsOf(valuesOf(effective), given);
+  writeSavedSettings(clusterPaths(settings.name), { settings: given, defaults: taken, addresses, imageInputs });
 }
 
 function readSaved(name: string, cluster: LocalCluster | null, isReset: boolean): SavedSettings {
@@ -134,9 +157,9 @@ function refuseOtherImage(
     if (flag === 'image' && path !== undefined && used === undefined && imageArchive(path).tag === tag) continue;
     if (!(flag in inherited))
       throw new UsageError(`--${flag}: cannot change the image while the cluster ${name} is running`, {
-        next: howToChange(name, flag, path),
+        next: howToChange(name, { [flag]: path }),
       });
-    warn(`${path} has changed, but the running cluster keeps its image. ${howToChange(name, flag, path)}`);
+    warn(`${path} has changed, but the running cluster keeps its image. ${howToChange(name, { [flag]: path })}`);
   }
 }
 
@@ -174,11 +197,7 @@ function readImageInput(
 /** The values that differ from their defaults, as they would be typed. Credentials in a URL are hidden. */
 function asOptions(values: SettingValues): string {
   return savedSpecs
-    .flatMap(({ flag, placeholder, fallback }) => {
-      const value = values[flag];
-      if (value === undefined || value === String(fallback)) return [];
-      if (placeholder === '') return value === 'true' ? `--${flag}` : `--no-${flag}`;
-      return `--${flag} ${shellQuote(value.replace(/\/\/.*@/, '//'))}`;
-    })
+    .filter(({ flag, fallback }) => flag in values && values[flag] !== String(fallback))
+    .map((spec) => asOption(spec, values[spec.flag]))
     .join(' ');
 }

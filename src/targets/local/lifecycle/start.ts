@@ -36,6 +36,7 @@ import { checkBackupSettings, concludeRestore } from '../restore/start-checks.ts
 import { keyPath, loginKeyPath, recordSize, socketPath, writeConfig } from '../access/cluster-files.ts';
 import { phasesOf, Progress, type Output } from '../../../util/output.ts';
 import { findMaster, joinMesos } from './join-mesos.ts';
+import type { MergedSettings } from './merge-settings.ts';
 import { localSettings } from './start-settings.ts';
 import { inspectAddress, listenAddress } from '../access/urls.ts';
 import { planStart, savePlan } from './start-plan.ts';
@@ -86,10 +87,7 @@ export async function startCluster(
   const { name } = settings;
   // Only a restore, which supplies the data before the daemon starts, may start a partly restored cluster.
   if (beforeDaemon === undefined) concludeRestore(name);
-  checkBackupSettings(plan);
-  // A saved file that has since been lost fails the notifications, but not the cluster.
-  if (settings.notify !== undefined && 'notify' in plan.explicit && !('notify' in plan.inherited)) await readNotifyConfig(settings.notify);
-  await checkSettings(settings);
+  await checkGivenSettings(plan);
   const storage = await storageToStart(plan.settings, options);
   await provideNeeds(needsToStart(plan), output);
   await checkMachine(settings);
@@ -148,7 +146,7 @@ export async function startCluster(
     storageBricks: bricks.length === 0 ? undefined : bricks,
     stallMs: stalls === null ? settings.stallMs : stalls(),
   };
-  savePlan({ ...plan, addresses: { listen: daemonSettings.listen, inspect: daemonSettings.inspect } });
+  savePlan({ ...plan, addresses: { listen: daemonSettings.listen, inspect: daemonSettings.inspect } }, daemonSettings);
   writeConfig(name, daemonSettings);
   await Promise.all(addClusterServices(cluster, wanted, daemonSettings).map((service) => startService(servicesFolder(cluster), service)));
   rmSync(restartMarker(name), { force: true });
@@ -162,6 +160,15 @@ export async function startCluster(
   const token = settings.logins === true ? null : await retryUnanswered(cluster, () => readToken(cluster, keyPath(name)));
   for (const problem of [...(await storageProblems(cluster)), ...status.waitingFor]) warn(`warning: ${problem}`);
   return { cluster, settings: daemonSettings, status, token };
+}
+
+/** Checks the settings and the files that they name, and changes nothing. */
+export async function checkGivenSettings(plan: MergedSettings): Promise<void> {
+  const { settings } = plan;
+  checkBackupSettings(plan);
+  // A saved file that has since been lost fails the notifications, but not the cluster.
+  if (settings.notify !== undefined && 'notify' in plan.explicit && !('notify' in plan.inherited)) await readNotifyConfig(settings.notify);
+  await checkSettings(settings);
 }
 
 /** Checks the settings' files and the machine, and changes nothing. */
@@ -199,14 +206,14 @@ export function authorityFileOf(settings: Settings): string | null {
   return hasOwnCertificate(settings) ? ownCertificate(certificateFolder(settings.name)).authority : null;
 }
 
-const certificateFolder = (name: string): string => join(clusterPaths(name).state, 'tls');
+export const certificateFolder = (name: string): string => join(clusterPaths(name).state, 'tls');
 
 /** Whether the certificate is the one that `up` creates, rather than the user's. */
-function hasOwnCertificate({ name, tls, tlsCert }: Settings): boolean {
+export function hasOwnCertificate({ name, tls, tlsCert }: Settings): boolean {
   return tls && (tlsCert === undefined || tlsCert === ownCertificate(certificateFolder(name)).cert);
 }
 
-function certificateFor({ name, hostNames = [], listen, inspect }: Settings): Pick<Settings, 'tlsCert' | 'tlsKey'> {
+export function certificateFor({ name, hostNames = [], listen, inspect }: Settings): Pick<Settings, 'tlsCert' | 'tlsKey'> {
   // The wildcard address is not a name that clients connect to.
   const addresses = [parseListen(listen), parseInspect(inspect)].flatMap((to) =>
     to === null || to.address === '0.0.0.0' ? [] : [to.address],
@@ -216,12 +223,12 @@ function certificateFor({ name, hostNames = [], listen, inspect }: Settings): Pi
 }
 
 /** Writes the services of the gateway and the daemons, and returns their names. Running services are not restarted. */
-export function addClusterServices(cluster: LocalCluster, runtime: Runtime, settings: Settings): readonly string[] {
+export function addClusterServices(cluster: LocalCluster, runtime: Runtime, settings: Settings, handoverFile?: string): readonly string[] {
   const access = { infraEtcd: infraEtcdOf(cluster, 'gateway'), pool: cluster.pool, signer: routeSignerOf(keyPath(cluster.name)) };
   const loginKeyFile = settings.logins === true ? loginKeyPath(cluster.name) : undefined;
   if (loginKeyFile !== undefined)
     replaceFile(loginKeyFile, loginKeyOf({ name: cluster.name, keyFile: keyPath(cluster.name) }), { mode: 0o600 });
-  const services = clusterServices(runtime, { ...settings, ...access, loginKeyFile });
+  const services = clusterServices(runtime, { ...settings, ...access, loginKeyFile }, handoverFile);
   for (const service of services) addService(servicesFolder(cluster), cluster.logDir, service);
   return services.map(({ name }) => name);
 }

@@ -6,7 +6,7 @@ import { finishShareRestore } from '../../../adapters/backup/restore-share.ts';
 import { importSecrets } from '../../../adapters/backup/stored-secrets.ts';
 import { RegentError } from '../../../domain/errors.ts';
 import { hint, nameHints } from '../../../domain/hint.ts';
-import { parseInspect, readSettings } from '../../../domain/settings.ts';
+import { givenValues, readSettings } from '../../../domain/settings.ts';
 import { agentFolders } from '../agent-mounts.ts';
 import { storageToRestore } from '../share/choose-folder.ts';
 import { mergeKeepingStorage } from '../share/setting.ts';
@@ -16,8 +16,7 @@ import { arrangeNotebooks, unlinkNotebooks } from '../notebook-dir/link.ts';
 import { notebookMountOf } from '../notebook-dir/mount.ts';
 import { checkNotebookDir } from '../notebook-dir/start.ts';
 import { withLock } from '../../../util/lock.ts';
-import { isPortFree } from '../../../util/ports.ts';
-import { savedSpecs, writeSavedSettings, type SettingValues } from '../saved-settings.ts';
+import { writeSavedSettings } from '../saved-settings.ts';
 import { keyPath } from '../access/cluster-files.ts';
 import { withClusterName, warn, printResult, type Output } from '../../../util/output.ts';
 import { sourcesOf } from '../../../config/sources.ts';
@@ -40,9 +39,7 @@ import type { Options } from '../../../config/options.ts';
 import { labUrl, withToken } from '../../../daemon/lab-url.ts';
 import { backupPrograms, provideNeeds } from '../../../provision/needs/needs.ts';
 import { checkHostFor, clusterPrograms } from '../../../provision/needs/cluster-host.ts';
-
-/** The settings of `run` that describe the site's own Mesos, network and storage. */
-const siteFlags = /^(mesos.*|containerizer|image|pool|storage.*|stall-ms)$/;
+import { settingsToRestore } from './settings.ts';
 
 /** @throws {RegentError} `REGENT_CLUSTER_EXISTS` or `REGENT_RESTORE_UNFINISHED`, before anything is changed */
 export async function restoreLocally(request: RestoreRequest, output: Output): Promise<void> {
@@ -119,10 +116,11 @@ async function writeStateFolder(job: RestoreJob, options: Options, output: Outpu
   const { name, manifest } = job;
   const paths = clusterPaths(name);
   const { values, files } = relocateSettings(job, join(paths.state, 'restored'), output);
-  const settings = await usableHere(values, job, output);
+  const sources = sourcesOf(options, process.env);
+  const { settings, defaults } = await settingsToRestore(job, values, givenValues(sources), output);
   // Rejects invalid options while nothing is written yet.
   const begun = readFormerDescription(name);
-  const merged = mergeKeepingStorage(sourcesOf(options, process.env), options, { saved: settings, running: {} }, begun);
+  const merged = mergeKeepingStorage(sources, options, { saved: settings, defaults, running: {} }, begun);
   const storage = await storageToRestore(merged.settings, options, job.backup.id);
   const folder = await checkNotebookDir(merged);
   if (folder !== undefined) requireEmptyFolder(folder.path, readRestoreRecord(name)?.backupId);
@@ -136,23 +134,10 @@ async function writeStateFolder(job: RestoreJob, options: Options, output: Outpu
   const { storage: _replaced, ...others } = settings;
   writeSavedSettings(paths, {
     settings: { ...others, ...(storage && { storage: storage.given }) },
+    defaults,
     addresses: manifest.addresses,
     imageInputs,
   });
-}
-
-async function usableHere(values: SettingValues, { manifest }: RestoreJob, output: Output): Promise<SettingValues> {
-  const usable: Record<string, string> = {};
-  for (const { flag, placeholder } of savedSpecs) {
-    const value = values[flag];
-    if (value === undefined || (manifest.deployment === 'run' && siteFlags.test(flag))) continue;
-    const address = placeholder === 'ADDRESS:PORT' ? parseInspect(value)?.address : undefined;
-    const isMissing =
-      address === undefined ? ['image', 'calico-bin'].includes(flag) && !existsSync(value) : !(await isPortFree(address, 0));
-    if (isMissing) warn(output, `dropping the setting ${flag}, because this machine does not have ${value}`);
-    else usable[flag] = value;
-  }
-  return usable;
 }
 
 async function restoreData(job: RestoreJob, cluster: LocalCluster, step: RestoreRecord['step'], output: Output): Promise<void> {

@@ -34,3 +34,6 @@ export function writeUpgradeRecord(name: string, record: UpgradeRecord | null): 
 
 /** Exists from the moment that an upgrade by restart stops the cluster until the cluster has started again. */
 export const restartMarker = (name: string): string => join(clusterPaths(name).state, 'upgrade-restart');
+
+/** The lock that an upgrade, or an `apply` that restarts services, holds from its start to its end. */
+export const upgradeLock = (name: string): string => `the upgrade of ${name}`;

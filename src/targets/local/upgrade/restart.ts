@@ -7,6 +7,12 @@ import { logTail } from '../service-logs.ts';
 import { servicePid, signalService, startService } from '../services.ts';
 import { nodeOf } from '../../../provision/versions/contents.ts';
 import { attempt } from '../../../util/attempt.ts';
+import { probeGateway } from '../../../adapters/readiness.ts';
+import type { Readiness } from '../../../domain/monitoring/readiness.ts';
+import { isOperational } from '../../../domain/monitoring/status.ts';
+import type { Settings } from '../../../domain/settings.ts';
+import { readStatus } from '../access/api.ts';
+import { socketPath } from '../access/cluster-files.ts';
 
 const readyWithinMs = 90_000;
 /** The third process within one wait means that two have exited. */
@@ -65,4 +71,16 @@ export async function awaitServices(
   };
   if (!(await waitUntil(isReady, readyWithinMs, 100)))
     throw new RegentError('REGENT_NOT_WHOLE', `not healthy after ${readyWithinMs / 1000} s: ${problem ?? 'a service has just restarted'}`);
+}
+
+/**
+ * Describes why the cluster is unhealthy, or returns `null`.
+ * @param tolerated a problem of the gateway that does not count, because it is older than the restart
+ */
+export async function healthProblem(settings: Settings, tolerated?: Readiness['reason']): Promise<string | null> {
+  const status = await readStatus(socketPath(settings.name));
+  if (status === null) return 'the daemon is not responding';
+  if (!isOperational(status)) return status.waitingFor[0] ?? `the daemon's state is ${status.state}`;
+  const { ready, reason, message } = await probeGateway(settings);
+  return ready || reason === tolerated ? null : message;
 }

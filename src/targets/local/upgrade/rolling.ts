@@ -1,11 +1,9 @@
 /** Upgrades a local cluster while it serves: first the services, then the containers. */
-import { probeGateway } from '../../../adapters/readiness.ts';
 import { abortRollout } from '../../../api/routes/rollout.ts';
 import { RegentError } from '../../../domain/errors.ts';
 import { hint } from '../../../domain/hint.ts';
 import { isActive } from '../../../domain/changes/rollout.ts';
 import { parseListen, type Settings } from '../../../domain/settings.ts';
-import { isOperational } from '../../../domain/monitoring/status.ts';
 import { isBootServiceInstalled, writeBootService } from '../boot-service.ts';
 import { addControlPlaneServices } from '../control-plane.ts';
 import { servicesFolder, writeDescription, type LocalCluster } from '../description.ts';
@@ -15,7 +13,7 @@ import { outdatedFolderWarnings } from '../notebook-dir/mount.ts';
 import { withLock } from '../../../util/lock.ts';
 import type { LocalSettings } from '../settings.ts';
 import { readUpgradeRecord, writeUpgradeRecord, type UpgradeRecord } from './record.ts';
-import { runsFrom } from './restart.ts';
+import { healthProblem, runsFrom } from './restart.ts';
 import { recordFor, runUpgrade, type UpgradeSteps } from './sequence.ts';
 import { readServiceFiles, restoreServiceFiles, serviceGroups, switchInfraEtcd, switchServices } from './switch-services.ts';
 import { commandVersion, isCommandInCopy } from '../../../provision/versions/manifest.ts';
@@ -95,14 +93,6 @@ async function abortOtherRollout(name: string, image: string, output: Output): P
   if (!isActive(rollout) || rollout?.to.image === image) return;
   const api = localApi(name);
   await followRollout(api, (await api.call(abortRollout, undefined)).rolloutId, output);
-}
-
-async function healthProblem(settings: Settings): Promise<string | null> {
-  const status = await readStatus(socketPath(settings.name));
-  if (status === null) return 'the daemon is not responding';
-  if (!isOperational(status)) return status.waitingFor[0] ?? `the daemon's state is ${status.state}`;
-  const { ready, message } = await probeGateway(settings);
-  return ready ? null : message;
 }
 
 function upgradeSteps(

@@ -22,21 +22,31 @@ export function recordFor(
 
 /** @throws {RegentError} `REGENT_ROLLED_BACK` after a rollback. Any other error leaves the record for the next attempt. */
 export async function runUpgrade(record: UpgradeRecord, steps: UpgradeSteps, save: (record: UpgradeRecord | null) => void): Promise<void> {
-  const { step, from, to, failure } = record;
+  const failure = await runSteps(record, steps, save);
+  if (failure !== null)
+    throw new RegentError('REGENT_ROLLED_BACK', `the upgrade to ${record.to} failed: ${failure}`, {
+      next: `The cluster was rolled back to ${record.from}. Fix the cause, then repeat the command.`,
+    });
+}
+
+/** Continues at the record's step, and resolves to the reason for a rollback, or to `null`. A change of settings has the same steps. */
+export async function runSteps<R extends Pick<UpgradeRecord, 'step' | 'failure'>>(
+  record: R,
+  steps: UpgradeSteps,
+  save: (record: R | null) => void,
+): Promise<string | null> {
+  const { step, failure = '' } = record;
   save(record);
   try {
     await steps[step]();
   } catch (error) {
     if (!needsRollback(step, error)) throw error;
-    return runUpgrade({ ...record, step: 'rollback', failure: errorMessageOf(error) }, steps, save);
+    return runSteps({ ...record, step: 'rollback', failure: errorMessageOf(error) }, steps, save);
   }
-  if (step === 'services') return runUpgrade({ ...record, step: 'containers' }, steps, save);
-  if (step === 'containers') return runUpgrade({ ...record, step: 'commit' }, steps, save);
+  if (step === 'services') return runSteps({ ...record, step: 'containers' }, steps, save);
+  if (step === 'containers') return runSteps({ ...record, step: 'commit' }, steps, save);
   save(null);
-  if (step === 'rollback')
-    throw new RegentError('REGENT_ROLLED_BACK', `the upgrade to ${to} failed: ${failure}`, {
-      next: `The cluster was rolled back to ${from}. Fix the cause, then repeat the command.`,
-    });
+  return step === 'rollback' ? failure : null;
 }
 
 /** The old services may return only if the containers have the old image. */

@@ -18,13 +18,19 @@ export function prepareSpareGateway(cluster: LocalCluster): void {
   addService(folder, cluster.logDir, { name: spare, command: [join(folder, 'gateway/run')] });
 }
 
-export async function switchGateway(cluster: LocalCluster, copy: string, port: number): Promise<void> {
+/** @param isOutdated whether the gateway must restart. If not, only a spare that is left over is removed */
+export async function switchGateway(
+  cluster: LocalCluster,
+  copy: string,
+  port: number,
+  isOutdated = !runsFrom(cluster, 'gateway', copy),
+): Promise<void> {
   const folder = servicesFolder(cluster);
   const listens = (service: string): boolean => isListening(servicePid(folder, service), port);
   const awaitListening = (service: string): Promise<void> =>
     awaitServices(cluster, [service], copy, () => (listens(service) ? null : `${service} does not listen on port ${port}`));
 
-  if (!runsFrom(cluster, 'gateway', copy)) {
+  if (isOutdated) {
     if (!listens(spare)) {
       await restartService(cluster, spare);
       await awaitListening(spare);

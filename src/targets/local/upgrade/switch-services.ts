@@ -14,7 +14,7 @@ import { awaitServices, restartService, runsFrom, type Check } from './restart.t
 import { prepareSpareGateway, switchGateway } from './switch-gateway.ts';
 
 /** Long enough to notice a service that exits at start-up. */
-const stableMs = 2_000;
+export const stableMs = 2_000;
 
 /** The services that run Regent's code, in the order in which they switch. Those of one group switch together. */
 export function serviceGroups(cluster: LocalCluster): readonly (readonly string[])[] {

@@ -22,6 +22,8 @@ import { planRolling } from './rolling.ts';
 import type { Options } from '../../../config/options.ts';
 import { provideNeeds } from '../../../provision/needs/needs.ts';
 import { checkHostFor, clusterPrograms } from '../../../provision/needs/cluster-host.ts';
+import { requireNoRestart } from '../apply/restart-record.ts';
+import { upgradeLock } from './record.ts';
 
 /** Upgrades a local cluster. Holds a lock from planning to the end, so that only one upgrade of the cluster runs. */
 export async function upgradeLocal(name: string, options: Options, output: Output, approve: ApproveUpgrade): Promise<UpgradePlan> {
@@ -32,7 +34,7 @@ export async function upgradeLocal(name: string, options: Options, output: Outpu
     await provideNeeds({ programs: clusterPrograms }, output);
   }
   const upgrade = async (): Promise<UpgradePlan> => runIfApproved(await planLocal(name, kernelWaitOf(options), output), approve, output);
-  return withLock(`the upgrade of ${name}`, 0, upgrade);
+  return withLock(upgradeLock(name), 0, upgrade);
 }
 
 async function planLocal(name: string, wait: KernelWaitRequest, output: Output): Promise<UpgradePlan> {
@@ -49,6 +51,7 @@ async function planLocal(name: string, wait: KernelWaitRequest, output: Output):
         ? `It started only in part. Run ${hint('down', name)}, then ${hint('up', name)}.`
         : `${hint('up', name)} starts it with this version.`,
     });
+  requireNoRestart(name);
   const running = cluster.isVersioned === true ? versions.current(name) : null;
   const withAdvice = (plan: UpgradePlan): UpgradePlan =>
     plan.strategy === 'none' ? plan : { ...plan, notes: [...plan.notes, ...shareOf(cluster).upgradeAdvice, ...egressModeAdvice(cluster)] };

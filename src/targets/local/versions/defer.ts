@@ -7,6 +7,7 @@ import { requireSameVersion, runningVersion } from './running.ts';
 import { commandVersion } from '../../../provision/versions/manifest.ts';
 import { versions } from './store.ts';
 import type { Output } from '../../../util/output.ts';
+import { requireNoRestart } from '../apply/restart-record.ts';
 
 /** Only the running version knows the flags and files that its services need, so its `up` replaces this process. */
 export function deferToRunningVersion(name: string, config: unknown, output: Output): void {
@@ -16,6 +17,7 @@ export function deferToRunningVersion(name: string, config: unknown, output: Out
     throw new RegentError('REGENT_BUSY', `an upgrade of the cluster ${name} has not finished`, {
       next: `Run ${hint('upgrade', name)} to resume it, or ${hint('down', name)} to stop the cluster.`,
     });
+  requireNoRestart(name);
   if (running === commandVersion()) return;
   // This process has consumed a configuration that came from a pipe.
   if (typeof config === 'string' && !isFile(config)) requireSameVersion(name);

@@ -6,13 +6,9 @@ import { settingsOf, type Deployment } from '../deployment.ts';
 export const canRoute = ({ mesos, network }: Settings): boolean => mesos === undefined && network === undefined;
 
 /** Returns the mode to deploy. A routed name opens more than a proxied one, so only a new cluster is routed by default. */
-export function egressModeFor(
-  settings: Settings,
-  deployed: Pick<Deployment, 'egressMode'> | undefined,
-  isRestore: boolean,
-): 'routed' | 'proxy' {
+export function egressModeFor(settings: Settings, deployed: Pick<Deployment, 'egressMode'> | undefined): 'routed' | 'proxy' {
   if (!canRoute(settings)) return 'proxy';
-  return settings.egressMode ?? deployed?.egressMode ?? (deployed === undefined && !isRestore ? 'routed' : 'proxy');
+  return settings.egressMode ?? deployed?.egressMode ?? (deployed === undefined ? 'routed' : 'proxy');
 }
 
 /** Returns the note for `upgrade`, unless the operator has already chosen. */

@@ -8,11 +8,10 @@ import { usesGluster } from '../parts/gluster/layout.ts';
 export function shareCacheFor(
   { shareCache, storage }: Pick<Settings, 'shareCache' | 'storage'>,
   deployed: Pick<Deployment, 'shareCache'> | undefined,
-  isRestore: boolean,
 ): ShareCache {
   if (shareCache !== undefined) return shareCache;
   if (deployed !== undefined) return deployed.shareCache ?? 'off';
-  return isRestore || storage !== undefined ? 'off' : '1s';
+  return storage !== undefined ? 'off' : '1s';
 }
 
 /** For `upgrade`, unless the operator has already chosen. */

@@ -3,6 +3,7 @@ import { controlHosts, liveFlags, type Deployment } from '../deployment.ts';
 import { deploymentAt } from '../plan/plan.ts';
 import { inParallel } from '../server.ts';
 import type { Session } from './session.ts';
+import { provisionedFlags } from '../../../domain/settings/effects.ts';
 
 /** Waits until the leaving hosts hold nothing that the others lack, and moves their containers away. */
 export async function vacate(session: Session, position: number): Promise<void> {
@@ -70,7 +71,8 @@ export async function retireDeparted({ record, plan, report }: Session): Promise
 function changedContainerFlags({ record, plan }: Session): readonly string[] {
   const valueOf = ({ image, values }: Deployment, flag: string): string | undefined => (flag === 'image' ? image.tag : values[flag]);
   const earlier = [record.settled?.deployment ?? [], plan.fleet.record?.deployment ?? []].flat();
-  return liveFlags.filter((flag) => earlier.some((each) => valueOf(each, flag) !== valueOf(record.deployment, flag)));
+  const flags = record.state === 'running' ? [...liveFlags, ...provisionedFlags] : liveFlags;
+  return flags.filter((flag) => earlier.some((each) => valueOf(each, flag) !== valueOf(record.deployment, flag)));
 }
 
 /** Waits for the containers, changes their settings, and records the stage as complete. */
@@ -85,7 +87,8 @@ export async function settle(session: Session, position: number): Promise<void> 
   await workload.undrain([...(record.drained ?? []), ...record.deployment.departed.map(({ name }) => name)]);
   const flags = changedContainerFlags(session);
   const deployment = { ...record.deployment, departed: [] };
-  await workload.change(deployment, flags);
+  const { applied = {} } = environment.backup ?? {};
+  await workload.change({ ...deployment, values: { ...deployment.values, ...applied } }, [...flags, ...Object.keys(applied)]);
   if (session.report.changes.length > 0) await inParallel(hosts, (host) => session.serverOf(host).call('flush'));
   const settled = { deployment, parts: environment.parts.map(({ name }) => name) };
   await session.commit({ state: 'running', deployment, settled, joining: [], drained: [], restore: null });

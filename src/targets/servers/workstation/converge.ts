@@ -21,13 +21,14 @@ import { requireDeployable, type ClusterFile } from './cluster-file.ts';
 import { withServers } from './connect.ts';
 import { resolveTarget } from './target.ts';
 import { workloadOf } from './workload.ts';
+import type { KeptSettings } from './kept-settings.ts';
 
 interface Request {
   /** Shows the plan. False leaves the hosts unchanged. */
   readonly approve: (plan: Plan, steps: readonly string[]) => boolean | Promise<boolean>;
   readonly prefersLocalImage?: boolean;
   /** `files` stand in for named files that this workstation lacks. */
-  readonly backup?: BackupSource & { readonly keyFile: string; readonly files: Secrets };
+  readonly backup?: BackupSource & KeptSettings & { readonly keyFile: string; readonly files: Secrets };
 }
 
 export interface Deployed {
@@ -67,7 +68,7 @@ export function converge(file: ClusterFile, options: Options, output: Output, re
         requireUsableServers(fleet);
         if (record !== null) requireSameRestore(record, backup);
         const onHosts = fleet.listed.flatMap(({ facts }) => facts.artifacts);
-        const known = { record, onHosts, secrets: { ...backup?.files, ...fleet.secrets }, isRestore: backup !== undefined };
+        const known = { record, onHosts, secrets: { ...backup?.files, ...fleet.secrets }, original: backup?.original };
         const target = await resolveTarget({ ...known, file, prefersLocalImage, warn, onDetail: environment.onDetail });
         const secrets = { ...target.secrets, ...(backup && { 'key-file': backup.keyFile }) };
         return makePlan(fleet, { ...target, secrets }, parts, environment.paths);

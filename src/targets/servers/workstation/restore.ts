@@ -1,4 +1,4 @@
-/** `restore` for servers: a first deploy that loads a backup before the daemons start. The settings are those of cluster.yaml. */
+/** `restore` for servers: a first deploy that loads a backup before the daemons start. */
 import { describeBackup } from '../../backup/format.ts';
 import type { Output } from '../../../util/output.ts';
 import { readClusterFile } from './cluster-file.ts';
@@ -9,6 +9,7 @@ import { sourcesOf } from '../../../config/sources.ts';
 import { UsageError } from '../../../domain/errors.ts';
 import { warnOfRestoredState } from '../../backup/restore-job.ts';
 import { backupPrograms, provideNeeds } from '../../../provision/needs/needs.ts';
+import { keptSettings } from './kept-settings.ts';
 
 export async function restoreToServers(path: string, request: RestoreRequest, output: Output): Promise<void> {
   const { options } = request;
@@ -18,8 +19,11 @@ export async function restoreToServers(path: string, request: RestoreRequest, ou
   const { repository, backup, manifest } = await openBackup(request);
   const file = readClusterFile(path);
   warnOfRestoredState(manifest, output);
+  const kept = keptSettings(file, manifest, output);
+  const keeping = Object.entries(kept.applied).map(([flag, value]) => `set ${flag} to ${value}, as in the backup`);
   const deployed = await converge(file, options, output, {
     backup: {
+      ...kept,
       id: backup.id,
       keyFile: manifest.keyFile,
       secrets: manifest.secrets,
@@ -27,7 +31,7 @@ export async function restoreToServers(path: string, request: RestoreRequest, ou
       readArchive: () => repository.readArchive(backup, manifest),
     },
     approve(_, steps) {
-      if (!output.json) output.out(planText(file.settings.name, [...steps, `restore ${describeBackup(backup)}`]));
+      if (!output.json) output.out(planText(file.settings.name, [...steps, `restore ${describeBackup(backup)}`, ...keeping]));
       return true;
     },
   });

@@ -32,11 +32,13 @@ import { refuse } from './cluster-file.ts';
 import { resolveEnginePackage, type PackageRequest } from './engine-package.ts';
 import { egressModeFor } from '../plan/egress-mode.ts';
 import { requireOpenableHostPorts } from '../../../domain/settings/host-ports.ts';
+import type { KeptSettings } from './kept-settings.ts';
 
 export interface TargetRequest extends Pick<Fleet, 'record' | 'secrets'>, PackageRequest {
   /** Use this workstation's image even if the deployed one has the same inputs, as after `image --renew`. */
   readonly prefersLocalImage: boolean;
-  readonly isRestore?: boolean;
+  /** In a restore, what the backup's cluster had. */
+  readonly original?: KeptSettings['original'] | undefined;
   readonly warn: (message: string) => void;
 }
 
@@ -57,7 +59,8 @@ export async function resolveTarget(request: TargetRequest): Promise<Target> {
     etcdMinor: etcdMinorOf(installationRoot),
   };
   requireCompatible(request, release);
-  const egressMode = egressModeFor(file.settings, record?.deployment, request.isRestore === true);
+  const previous = record?.deployment ?? request.original;
+  const egressMode = egressModeFor(file.settings, previous);
   requireOpenableHostPorts({
     ...file.settings,
     egressMode,
@@ -91,7 +94,7 @@ export async function resolveTarget(request: TargetRequest): Promise<Target> {
       mesos: mesos.engine,
       calico: calico.engine,
       image: imageOnHosts(paths, tag),
-      ...(shareCacheFor(file.settings, record?.deployment, request.isRestore === true) === '1s' && { shareCache: '1s' }),
+      ...(shareCacheFor(file.settings, previous) === '1s' && { shareCache: '1s' }),
       ...(egressMode === 'routed' && { egressMode }),
       values: Object.fromEntries(values),
     },

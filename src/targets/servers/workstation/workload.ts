@@ -10,6 +10,9 @@ import { untilMoved, type KernelWaitRequest } from '../../operations/kernel-wait
 import type { Output } from '../../../util/output.ts';
 import { rollOut } from '../../operations/rollout.ts';
 import { RelayedApi } from './relayed-api.ts';
+import { provisionedFlags } from '../../../domain/settings/effects.ts';
+import { nextGeneration } from '../../../domain/changes/changes.ts';
+import { isAdvancing } from '../../../domain/changes/rollout.ts';
 
 export function workloadOf(servers: readonly Server[], timeoutMs: number, output: Output, wait: KernelWaitRequest = {}): Workload {
   const api = new RelayedApi(servers);
@@ -41,10 +44,14 @@ export function workloadOf(servers: readonly Server[], timeoutMs: number, output
         await api.order({ type: 'cluster.scale', size: nodes, ...wait });
         await untilMoved(api, timeoutMs, output)((status) => status.size === nodes && isOperational(status));
       };
-      const { size, applied } = await api.status();
+      const { size, applied, rollout } = await api.status();
+      // An interrupted deploy may have started the rollout.
+      const isResumed = isAdvancing(rollout) && rollout?.to.generation === rollout?.id;
+      const generation = isResumed ? rollout?.id : nextGeneration(rollout);
       const change = {
         // Also set the image if the daemon runs another one, because the hosts keep only the deployed image.
         ...((flags.includes('image') || applied?.image !== deployment.image.tag) && { image: deployment.image.tag }),
+        ...(provisionedFlags.some((flag) => flags.includes(flag)) && { generation }),
         ...changeOf({ ...settings, mem, egress: egressOf(deployment).split(',') }, (flag) => flags.includes(flag)),
       };
       // Scale down before the rollout and up after it, so that it replaces as few containers as possible.

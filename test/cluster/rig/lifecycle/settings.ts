@@ -71,7 +71,7 @@ export function settingsTests(): void {
     ]) {
       const { exitCode, stderr } = await tryRegent('up', ...change);
       assert.equal(exitCode, 2, `${change.join(' ')}: ${stderr}`);
-      assert.ok(stderr.includes(`\`./regent down --name ${name}\``), stderr);
+      assert.ok(stderr.includes(`\`./regent ${change[0] === '--reset' ? 'down' : `apply ${change.join(' ')}`} --name ${name}\``), stderr);
     }
     assert.match((await tryRegent('up')).stderr, /requirements.txt has changed, but the running cluster keeps its image/);
     assert.equal(readFileSync(configPath(name), 'utf8'), config);

@@ -12,7 +12,7 @@ import { prepareCheckout } from '../../hosts/site/prepare-checkout.ts';
 import { Site } from '../../hosts/site/site.ts';
 import { User } from '../../hosts/site/user.ts';
 import { interruptDeploy } from './changes.ts';
-import { purgeAndRestore } from './restore.ts';
+import { checkRestore } from './restore.ts';
 import type { Stage } from './scenario.ts';
 import { play, revertFaults, scenarios } from './scenarios.ts';
 import { checkReleaseIsStale, staleRelease, upgradeAndRemount } from './storage.ts';
@@ -80,7 +80,7 @@ try {
   for (const [name, scenario] of scenarios) if (isSelected(name)) await attempt(name, (stage) => play(scenario, stage));
   // Last, because the client does not trust the restored cluster's certificate.
   if (isSelected('restore')) {
-    await purgeAndRestore(cluster);
+    await checkRestore(cluster, client);
     log('restore: passed');
   }
 } catch (error) {

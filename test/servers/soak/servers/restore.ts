@@ -5,8 +5,24 @@ import { join } from 'node:path';
 import { defaultSocketPath } from '../../../../src/api/socket-path.ts';
 import { command } from '../../../../src/util/process.ts';
 import type { DeployedCluster, DeployResult } from '../../hosts/site/deployed-cluster.ts';
+import type { JupyterClient } from '../../hosts/site/jupyter-client.ts';
+import { checkDatabase } from '../../hosts/database-checks.ts';
+import { effectiveValues } from '../../../support/effective-settings.ts';
 
-export async function purgeAndRestore(cluster: DeployedCluster): Promise<void> {
+/** The database is allowed by `apply` before the backup, and read after a restore from the unchanged cluster.yaml. */
+export async function checkRestore(cluster: DeployedCluster, client: JupyterClient): Promise<void> {
+  await using cleanup = new AsyncDisposableStack();
+  await checkDatabase(cluster, client, async () => {
+    const read = () => effectiveValues((...args) => cluster.run(...args));
+    const original = await read();
+    assert.partialDeepStrictEqual(original, { 'egress-mode': 'routed', egress: 'db.site.test:5432' });
+    await purgeAndRestore(cluster);
+    assert.deepEqual(await read(), original);
+    return cleanup.use(await cluster.client({ slowdown: 4 }));
+  });
+}
+
+async function purgeAndRestore(cluster: DeployedCluster): Promise<void> {
   const { name, url, site } = cluster;
   const inContainer = (script: string): Promise<string> => cluster.run('ssh', `${name}-0`, '--', script);
   const read = 'sha256sum /shared/notebooks/restored.bin && etcdctl get --print-value-only soak/restore';

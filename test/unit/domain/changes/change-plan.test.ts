@@ -52,3 +52,12 @@ test('a finished rollout overrides stale and failed settings, but not a value th
   assert.equal(settledSpec({ ...from, image: 'edited' }, rollout('rolledBack')).image, 'edited');
   assert.deepEqual(settledSpec({ ...from, image: 'edited' }, rollout('rollingBack')), from);
 });
+
+test('a new generation replaces every container once, and outlasts a restart of the daemon', () => {
+  assert.equal(planChange({ generation: 1 }, cluster).replace.length, 3);
+  const complete = { ...rollout('complete'), to: { ...from, generation: 1 } };
+  const applied = { ...fromSpec(settledSpec(from, complete)), logLevel: 'info' };
+  const view = { ...cluster.view, containers: containers.map((container) => ({ ...container, spec: complete.to })) };
+  for (const change of [{ generation: 1 }, { image: 'old' }])
+    assert.equal(planChange(change, { ...cluster, applied, view, rollout: complete }).rolloutId, null);
+});

@@ -72,10 +72,9 @@ test('an address expires an hour after its last use, unless it has a connection'
 });
 
 test('only a new deployment is routed by default, and the mode outlasts its key', () => {
-  assert.equal(egressModeFor(settingsOf({}), undefined, false), 'routed');
-  assert.equal(egressModeFor(settingsOf({}), undefined, true), 'proxy');
-  assert.equal(egressModeFor(settingsOf({}), {}, false), 'proxy');
-  assert.equal(egressModeFor(settingsOf({}), { egressMode: 'routed' }, false), 'routed');
-  assert.equal(egressModeFor(settingsOf({ 'egress-mode': 'routed' }), {}, false), 'routed');
-  assert.equal(egressModeFor(settingsOf({ network: 'site' }), undefined, false), 'proxy');
+  assert.equal(egressModeFor(settingsOf({}), undefined), 'routed');
+  assert.equal(egressModeFor(settingsOf({}), {}), 'proxy');
+  assert.equal(egressModeFor(settingsOf({}), { egressMode: 'routed' }), 'routed');
+  assert.equal(egressModeFor(settingsOf({ 'egress-mode': 'routed' }), {}), 'routed');
+  assert.equal(egressModeFor(settingsOf({ network: 'site' }), undefined), 'proxy');
 });

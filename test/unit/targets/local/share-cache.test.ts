@@ -28,7 +28,7 @@ function clientScripts(t: TestContext, cluster: LocalCluster): Readonly<Record<s
   return Object.fromEntries(names.map((name) => [name, read(name)]));
 }
 
-test('only a new cluster gets the cache by default; a running, stopped or restored one keeps what it had', () => {
+test('only a new cluster gets the cache by default; a running or stopped one keeps what it had', () => {
   assert.equal(plan().shareCache, true);
   assert.equal(plan(undefined, { hasData: true }).shareCache, undefined);
   for (const before of [plan('on'), plan('off')])

@@ -8,18 +8,15 @@ import { shareCacheAdvice, shareCacheFor } from '../../../../src/targets/servers
 const unset = { shareCache: undefined, storage: undefined };
 
 test('only a new deployment with its own storage gets the cache by default', () => {
-  assert.equal(shareCacheFor(unset, undefined, false), '1s');
-  assert.equal(shareCacheFor(unset, undefined, true), 'off');
-  assert.equal(shareCacheFor({ ...unset, storage: '/srv' }, undefined, false), 'off');
+  assert.equal(shareCacheFor(unset, undefined), '1s');
+  assert.equal(shareCacheFor({ ...unset, storage: '/srv' }, undefined), 'off');
 });
 
 test('a deployment keeps its cache until the file names another', () => {
-  for (const isRestore of [false, true]) {
-    assert.equal(shareCacheFor(unset, {}, isRestore), 'off');
-    assert.equal(shareCacheFor(unset, { shareCache: '1s' }, isRestore), '1s');
-    assert.equal(shareCacheFor({ ...unset, shareCache: '1s' }, {}, isRestore), '1s');
-    assert.equal(shareCacheFor({ ...unset, shareCache: 'off' }, { shareCache: '1s' }, isRestore), 'off');
-  }
+  assert.equal(shareCacheFor(unset, {}), 'off');
+  assert.equal(shareCacheFor(unset, { shareCache: '1s' }), '1s');
+  assert.equal(shareCacheFor({ ...unset, shareCache: '1s' }, {}), '1s');
+  assert.equal(shareCacheFor({ ...unset, shareCache: 'off' }, { shareCache: '1s' }), 'off');
 });
 
 test('upgrade mentions the cache only if it is possible and nobody has chosen', () => {

@@ -1,0 +1,183 @@
+/** Plans and checks the part of an `apply` that restarts the gateway or the daemons. */
+import { globSync, readFileSync, statSync } from 'node:fs';
+import { join } from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
+import { probeGateway } from '../../../adapters/readiness.ts';
+import { ownCertificate } from '../../../adapters/tls/own-certificate.ts';
+import { applyChange } from '../../../api/routes/rollout.ts';
+import { nextGeneration } from '../../../domain/changes/changes.ts';
+import { isActive } from '../../../domain/changes/rollout.ts';
+import { MachineError, RegentError } from '../../../domain/errors.ts';
+import { etcdLimits } from '../../../domain/etcd/etcd-limits.ts';
+import { metricsPorts } from '../../../domain/monitoring/metrics-ports.ts';
+import { isOperational, type ClusterStatus } from '../../../domain/monitoring/status.ts';
+import {
+  parseInspect,
+  parseListen,
+  readSettings,
+  requireSafeAddresses,
+  type Settings,
+  type SettingSpec,
+} from '../../../domain/settings.ts';
+import { shownValue, valuesOf } from '../../../domain/settings/effective.ts';
+import { flagsWhere, needsRestart, needsStep } from '../../../domain/settings/effects.ts';
+import { withoutLogins } from '../../../domain/settings/topics/logins.ts';
+import { backupPrograms, provideNeeds } from '../../../provision/needs/needs.ts';
+import { withLock } from '../../../util/lock.ts';
+import type { Output } from '../../../util/output.ts';
+import { isPortFree } from '../../../util/ports.ts';
+import type { KernelWaitRequest } from '../../operations/kernel-wait.ts';
+import { describePlan } from '../../operations/rollout.ts';
+import { localApi } from '../access/api.ts';
+import { readClusterFiles } from '../access/cluster-files.ts';
+import { upgradeRequired } from '../access/earlier-release.ts';
+import { inspectAddress } from '../access/urls.ts';
+import { servicesFolder, type LocalCluster } from '../description.ts';
+import type { MergedSettings } from '../lifecycle/merge-settings.ts';
+import { authorityFileOf, certificateFolder, checkGivenSettings, hasOwnCertificate } from '../lifecycle/start.ts';
+import { daemonServices, servicePid } from '../services.ts';
+import { upgradeLock } from '../upgrade/record.ts';
+import { requireSameVersion } from '../versions/running.ts';
+import { saveSettings, type Patch } from './pending-change.ts';
+import { requireNoRestart, type RestartRecord } from './restart-record.ts';
+import { runRestart } from './restart.ts';
+import { labUrl } from '../../../daemon/lab-url.ts';
+
+export interface RestartPlan {
+  readonly steps: readonly string[];
+  readonly run: (wait: KernelWaitRequest) => Promise<void>;
+}
+
+/** The upkeep service takes the lock for a moment after each change. */
+const lockWaitMs = 3_000;
+
+/**
+ * Changes nothing until the plan is run.
+ *
+ * @param saved the named settings that need a restart, as they are to be saved
+ * @throws {RegentError} if a value, a file or a port is unusable, or the cluster cannot take the change now
+ */
+export async function planRestart(merged: MergedSettings, saved: Patch, output: Output): Promise<RestartPlan> {
+  const { name } = merged.settings;
+  const { cluster, settings: config } = readClusterFiles(name);
+  const before = readSettings([{ place: (flag) => `the setting ${flag} of the running cluster`, values: config }]);
+  const after = await resolve(cluster, merged.settings, before);
+  const flags = flagsWhere(
+    (spec) => needsRestart(spec) && (!isSame(before[spec.key], after[spec.key]) || (spec.flag in saved && isEdited(cluster, spec, after))),
+  );
+  if (flags.length === 0) return { steps: [], run: () => saveSettings(name, { saved, daemon: {} }) };
+
+  if (cluster.isVersioned !== true) throw upgradeRequired(name);
+  requireSameVersion(name);
+  requireSafeAddresses(after);
+  await checkGivenSettings({ ...merged, settings: after });
+  await checkNewPorts(before, after);
+  const { rollout, applied } = await requireSettled(name);
+  const patchOf = (settings: Settings): Patch => Object.fromEntries(flags.map((flag) => [flag, valuesOf(settings)[flag] ?? null]));
+  const [from, to] = [patchOf(before), patchOf(after)];
+  const replaces = needsStep(flags, 'rollout');
+  const quota = 'etcd-quota' in to && { etcdQuotaMib: etcdLimits(applied?.memMib ?? 0, after.etcdQuota).quotaMib };
+  const steps = [
+    ...flags.map((flag) => describeChange(flag, from[flag] ?? null, to[flag] ?? null)),
+    ...(['gateway', 'daemon'] as const).filter((service) => needsStep(flags, service)).map((service) => `restart the ${service}`),
+    ...(replaces
+      ? describePlan(await localApi(name).call(applyChange, { generation: nextGeneration(rollout), ...quota, dryRun: true }))
+      : []),
+    ...warningsOf(flags, before, after).map((warning) => `warning: ${warning}`),
+  ];
+
+  async function run(wait: KernelWaitRequest): Promise<void> {
+    const status = await requireSettled(name);
+    if (!isDeepStrictEqual(readClusterFiles(name).settings, config))
+      throw new RegentError('REGENT_NOT_NOW', 'another command has changed the settings', { next: 'Repeat this command.' });
+    if (after.backupRepository !== undefined) await provideNeeds({ programs: backupPrograms }, output);
+    const previous: RestartRecord['previous'] = {
+      gatewayPid: servicePid(servicesFolder(cluster), 'gateway'),
+      gatewayProblem: (await probeGateway(before)).reason,
+      taskIds: status.containers.map(({ taskId }) => taskId),
+      tlsFiles: Object.fromEntries(
+        globSync(join(certificateFolder(name), '*.{pem,json}')).map((file) => [file, readFileSync(file, 'utf8')]),
+      ),
+    };
+    const request = replaces && { rollout: { ...wait, generation: nextGeneration(status.rollout) } };
+    await runRestart(name, { step: 'services', from, to, saved, previous, ...request }, output);
+  }
+  return { steps, run: (wait) => withLock(upgradeLock(name), lockWaitMs, () => run(wait)) };
+}
+
+/** A switch without a default is off. */
+const isSame = (one: unknown, other: unknown): boolean => isDeepStrictEqual(one ?? false, other ?? false);
+
+/** Adds the values that a start derives from the user's. */
+async function resolve({ name, mesos }: LocalCluster, settings: Settings, before: Settings): Promise<Settings> {
+  const { cert, key } = ownCertificate(certificateFolder(name));
+  const inspector = parseInspect(settings.inspect);
+  const keepsPort = inspector?.port === 0 && inspector.address === parseInspect(before.inspect)?.address;
+  return {
+    ...settings,
+    ...(hasOwnCertificate(settings) && { tlsCert: cert, tlsKey: key }),
+    ...(mesos === 'embedded' && { mesosSecretFile: before.mesosSecretFile }),
+    ...(settings.logins !== true && withoutLogins),
+    inspect: keepsPort ? before.inspect : await inspectAddress(settings.inspect, undefined),
+  };
+}
+
+/** Whether the setting's file has changed since a daemon started. A certificate does not count, because it is reloaded. */
+function isEdited(cluster: LocalCluster, { key, placeholder, effect }: SettingSpec, settings: Settings): boolean {
+  const file = settings[key];
+  if (placeholder !== 'FILE' || effect.includes('gateway') || typeof file !== 'string') return false;
+  const folder = servicesFolder(cluster);
+  const changedMs = (path: string): number => statSync(path, { throwIfNoEntry: false })?.ctimeMs ?? 0;
+  return daemonServices(folder).some((daemon) => changedMs(file) > changedMs(join(folder, daemon, 'supervise/pid')));
+}
+
+function listenersOf({ inspect, apiListen = '', metrics, standbys }: Settings): readonly { flag: string; address: string; port: number }[] {
+  const ports = metricsPorts(metrics, standbys);
+  return [
+    ...Object.entries({ inspect: parseListen(inspect), 'api-listen': parseListen(apiListen) }).flatMap(([flag, at]) =>
+      at === null ? [] : { flag, ...at },
+    ),
+    ...(ports === null ? [] : [...ports.daemons, ports.gateway].map((port) => ({ flag: 'metrics', address: ports.address, port }))),
+  ];
+}
+
+/** For a port that the restart frees, only the address can be checked. */
+async function checkNewPorts(before: Settings, after: Settings): Promise<void> {
+  const freed = new Set(listenersOf(before).map(({ port }) => port));
+  for (const { flag, address, port } of listenersOf(after))
+    if (!(await isPortFree(address, freed.has(port) ? 0 : port)))
+      throw new MachineError(`--${flag}: cannot listen on ${address}:${port}`, { next: 'Choose another address or port.' });
+}
+
+/** In an unhealthy cluster, a faulty setting could not be detected. */
+async function requireSettled(name: string): Promise<ClusterStatus> {
+  requireNoRestart(name);
+  const status = await localApi(name).status();
+  if (isActive(status.rollout))
+    throw new RegentError('REGENT_NOT_NOW', 'a rollout is in progress', { next: 'Wait for it with `./regent apply`.' });
+  if (!isOperational(status))
+    throw new RegentError('REGENT_NOT_NOW', `this change needs a healthy cluster: ${status.waitingFor[0] ?? status.state}`, {
+      next: 'Check `./regent status`, or make the change with `./regent down` and `./regent up`.',
+    });
+  return status;
+}
+
+function describeChange(flag: string, from: string | null, to: string | null): string {
+  if (to === null) return `unset ${flag}`;
+  if (from === to) return `read ${flag} again`;
+  return from === null
+    ? `set ${flag} to ${shownValue(flag, to)}`
+    : `change ${flag} from ${shownValue(flag, from)} to ${shownValue(flag, to)}`;
+}
+
+function warningsOf(flags: readonly string[], before: Settings, after: Settings): readonly string[] {
+  const has = (...some: readonly string[]): boolean => some.some((flag) => flags.includes(flag));
+  const authority = authorityFileOf(after);
+  const inKernels = ['timezone', 'checkpoints', 'egress-proxy'].filter((flag) => has(flag));
+  return [
+    ...(has('logins') ? ['the token is replaced, and everyone must log in again'] : []),
+    ...((before.tlsCert === undefined) === (after.tlsCert === undefined) ? [] : [`users must open Jupyter again, at ${labUrl(after)}`]),
+    ...(authority !== null && has('tls-cert', 'host-names', 'inspect') ? [`browsers may have to import a new CA from ${authority}`] : []),
+    ...(inKernels.length > 0 ? [`running kernels and terminals keep their ${inKernels.join(', ')} until they restart`] : []),
+  ];
+}

@@ -1,0 +1,28 @@
+import { RegentError } from '../../../domain/errors.ts';
+import { withLock } from '../../../util/lock.ts';
+import type { Output } from '../../../util/output.ts';
+import { upgradeLock } from '../upgrade/record.ts';
+import { readRestartRecord } from './restart-record.ts';
+import { readConfig } from '../access/cluster-files.ts';
+
+/** The holder of the lock may be waiting for busy kernels, and has its own deadlines. */
+const lockWaitMs = 86_400_000;
+
+/**
+ * Waits for the change in progress, if there is one, and finishes it if its command was interrupted.
+ * @throws {RegentError} `REGENT_ROLLED_BACK`
+ */
+export async function resumeRestart(name: string, output: Output): Promise<void> {
+  const awaited = readRestartRecord(name);
+  if (awaited === null) return;
+  if (!output.quiet) output.err(`regent: waiting for the change of ${Object.keys(awaited.to).join(', ')}\n`);
+  await withLock(upgradeLock(name), lockWaitMs, async () => {
+    const record = readRestartRecord(name);
+    if (record !== null) await (await import('./restart.ts')).runRestart(name, record, output);
+  });
+  const config = readConfig(name);
+  if (Object.entries(awaited.to).some(([flag, value]) => value !== (config?.[flag] ?? null)))
+    throw new RegentError('REGENT_ROLLED_BACK', 'the change that was in progress was rolled back', {
+      next: 'Its command has printed the reason, or else `./regent logs upkeep` does.',
+    });
+}

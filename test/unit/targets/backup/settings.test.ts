@@ -1,0 +1,163 @@
+/** Goes through the table of settings, so that a new one is covered too. */
+import assert from 'node:assert/strict';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { after, beforeEach, test } from 'node:test';
+import { readHostFiles, type DeployedSettings } from '../../../../src/adapters/backup/host-files.ts';
+import { parseManifest, type Manifest } from '../../../../src/adapters/backup/manifest.ts';
+import { formats } from '../../../../src/domain/formats.ts';
+import { readSettings, type SettingSpec } from '../../../../src/domain/settings.ts';
+import { defaultsOf, valuesOf, type SettingValues } from '../../../../src/domain/settings/effective.ts';
+import { relocateSettings } from '../../../../src/targets/backup/restore-job.ts';
+import { mergeSettings } from '../../../../src/targets/local/lifecycle/merge-settings.ts';
+import { withFittingMemory } from '../../../../src/targets/local/lifecycle/start-plan.ts';
+import { settingsToRestore } from '../../../../src/targets/local/restore/settings.ts';
+import { readSavedSettings, savedSpecs, writeSavedSettings } from '../../../../src/targets/local/saved-settings.ts';
+import { smallPool } from '../../../../src/targets/local/settings.ts';
+import { liveFlags } from '../../../../src/targets/servers/deployment.ts';
+import { keptSettings } from '../../../../src/targets/servers/workstation/kept-settings.ts';
+import { createOutput } from '../../../../src/util/output.ts';
+
+const state = mkdtempSync(join(tmpdir(), 'regent-restored-'));
+after(() => rmSync(state, { recursive: true }));
+const folders = { state, run: state };
+const keyFile = join(state, 'key');
+writeFileSync(keyFile, 'key');
+const name = 'restored-settings';
+
+let warnings = '';
+beforeEach(() => (warnings = ''));
+const output = createOutput({ json: false, quiet: true, redraw: false }, { write: () => true }, { write: (text) => (warnings += text) });
+const settingsOf = (values: SettingValues) => readSettings([{ place: String, values }]);
+
+const samples = [
+  ...'5 3 700 true 127.0.0.1:9100 127.0.0.1 https://a.example.org a.example.org @example.org 2d Asia/Tokyo /lab/'.split(' '),
+  '02:30 UTC',
+  'http://proxy.example.org:3128',
+  smallPool(name),
+];
+
+/** A valid value that is not the default. */
+function otherValue({ flag, read, fallback, allowed, isPath }: SettingSpec): string {
+  if (isPath !== undefined || flag === 'image') return keyFile;
+  const value = [...samples, ...allowed.split(/[ ,]+/)].find((text) => read(text) !== null && text !== String(fallback));
+  return value ?? assert.fail(`add a sample for ${flag}`);
+}
+
+function backUp(effective: SettingValues, deployed?: DeployedSettings): Manifest {
+  const files = readHostFiles({ ...settingsOf(effective), keyFile }, assert.fail, deployed);
+  return parseManifest(
+    JSON.stringify({ ...files, format: formats.backup, secrets: {}, regentVersion: '', repository: '', archiveSha256: '' }),
+    'id',
+  );
+}
+
+function localBackup(given: SettingValues, taken: SettingValues = {}): Manifest {
+  const effective = valuesOf(settingsOf({ ...taken, ...given }));
+  writeSavedSettings(folders, { settings: given, defaults: defaultsOf(effective, given), addresses: {}, imageInputs: {} });
+  writeFileSync(join(state, 'rig.json'), JSON.stringify({ storage: given['storage'] }));
+  return backUp(effective);
+}
+
+function serversBackup(values: SettingValues, applied: SettingValues = {}): Manifest {
+  rmSync(join(state, 'settings.json'), { force: true });
+  return backUp({ ...values, mem: '1024', 'egress-mode': 'routed', storage: '/run/storage', ...applied }, { values, shareCache: '1s' });
+}
+
+async function restoreLocally(manifest: Manifest, given: SettingValues = {}): Promise<SettingValues> {
+  const { values } = relocateSettings({ manifest, access: { location: '/backups', password: 'p', variables: {} } }, state, output);
+  const { settings, defaults } = await settingsToRestore({ name, manifest }, values, given, output);
+  return { ...defaults, ...settings };
+}
+
+const restoreOnServers = (manifest: Manifest, values: SettingValues) =>
+  keptSettings({ values, settings: settingsOf(values), path: 'cluster.yaml' }, manifest, output);
+
+const ofEarlierRelease = ({ defaults: _defaults, deployed: _deployed, ...manifest }: Manifest): Manifest => manifest;
+
+test("a local restore keeps every setting that the operator gave, except the host's folders", async () => {
+  const lost: string[] = [];
+  for (const spec of savedSpecs) {
+    const value = otherValue(spec);
+    if ((await restoreLocally(localBackup({ [spec.flag]: value })))[spec.flag] !== value) lost.push(spec.flag);
+  }
+  assert.deepEqual(lost, ['notebook-dir', 'data']);
+  assert.match(warnings, /the setting data is not restored/);
+});
+
+test('a start and a restore keep every default, even if this release has another, except what a start finds on its machine', async () => {
+  const lost: string[] = [];
+  for (const spec of savedSpecs.filter(({ flag, isPath }) => isPath === undefined && flag !== 'storage')) {
+    const { flag } = spec;
+    const value = otherValue(spec);
+    if ((await restoreLocally(localBackup({}, { [flag]: value })))[flag] !== value) lost.push(flag);
+    else if (flag !== 'pool') {
+      const existing = {
+        saved: flag === 'logins' ? {} : { logins: 'false' },
+        defaults: readSavedSettings(folders, null).defaults,
+        running: {},
+      };
+      assert.equal(valuesOf(mergeSettings([], {}, existing).settings)[flag], value, flag);
+      assert.deepEqual(mergeSettings([], { unset: flag }, existing).settings[spec.key], spec.fallback, flag);
+    }
+  }
+  assert.deepEqual(lost, ['image', 'data', 'listen', 'mesos', 'mesos-principal', 'containerizer', 'stall-ms', 'inspect']);
+});
+
+test('the stored default of mem gives way on a machine that is too small, but a given value does not', () => {
+  const memOn = (machineMib: number, saved: SettingValues = {}) =>
+    withFittingMemory(mergeSettings([], {}, { saved, defaults: { mem: '2048' }, running: {} }), machineMib, output.err).settings.mem;
+  assert.deepEqual([memOn(8_000), memOn(4_000, { mem: '2048' }), warnings], [2048, 2048, '']);
+  assert.deepEqual([memOn(4_000), memOn(8_000, { agents: '1' })], [undefined, undefined]);
+  assert.match(warnings, /no room for 3 containers of 2048 MiB/);
+});
+
+test('the cache does not follow a cluster onto a provided share, or back', async () => {
+  assert.equal((await restoreLocally(localBackup({ 'share-cache': 'on' }), { storage: '/srv' }))['share-cache'], undefined);
+  assert.equal((await restoreLocally(localBackup({ storage: '/srv' })))['share-cache'], undefined);
+  assert.deepEqual(restoreOnServers(serversBackup({}), { storage: '/srv' }).original, { egressMode: 'routed' });
+});
+
+test('a storage that 0.6.0 saved and ignored is not restored', async () => {
+  assert.equal((await restoreLocally(ofEarlierRelease(localBackup({ storage: '/srv' }))))['storage'], undefined);
+  writeFileSync(join(state, 'rig.json'), '{}');
+  assert.equal((await restoreLocally(backUp({ storage: '/srv' })))['storage'], undefined);
+});
+
+test('default servers are restored with their cache and routing, and without a warning', () => {
+  const original = { shareCache: '1s', egressMode: 'routed' };
+  assert.deepEqual([restoreOnServers(serversBackup({}), {}), warnings], [{ original, applied: {} }, '']);
+});
+
+test('servers keep every value of scale and apply, unless its key was edited since the last deploy', () => {
+  for (const spec of savedSpecs.filter(({ flag }) => liveFlags.includes(flag) && flag !== 'image')) {
+    const applied = { [spec.flag]: otherValue(spec) };
+    const file = { [spec.flag]: String(spec.fallback ?? 900) };
+    assert.deepEqual(restoreOnServers(serversBackup({}, applied), {}).applied, applied);
+    assert.deepEqual(restoreOnServers(serversBackup(file, applied), file).applied, applied);
+    assert.deepEqual(restoreOnServers(serversBackup({}, applied), file).applied, {});
+  }
+  const open = { egress: 'internet' };
+  assert.deepEqual(restoreOnServers(serversBackup(open, { egress: 'none' }), open).applied, { egress: 'none' });
+});
+
+test('a restore on servers lists the settings that the file lacks, without their passwords', () => {
+  restoreOnServers(serversBackup({ logins: 'true', 'https-port': '8443', 'egress-proxy': 'http://ann:hunter2@proxy:3128' }), {});
+  restoreOnServers(localBackup({ timezone: 'Asia/Tokyo' }, { 'share-cache': 'buffered' }), {});
+  assert.deepEqual(warnings.match(/(?<=the setting )\S+/g)?.toSorted(), [
+    'egress-proxy',
+    'https-port',
+    'logins',
+    'share-cache',
+    'timezone',
+  ]);
+  assert.doesNotMatch(warnings, /hunter2/);
+});
+
+test("an earlier release's backup keeps its egress, and gets a warning about the cache that it does not record", async () => {
+  assert.partialDeepStrictEqual(await restoreLocally(ofEarlierRelease(localBackup({}))), { 'egress-mode': 'proxy', 'share-cache': 'off' });
+  const applied = { egress: 'db.example.org:5432' };
+  assert.deepEqual(restoreOnServers(ofEarlierRelease(serversBackup({}, applied)), {}), { original: { egressMode: 'routed' }, applied });
+  assert.equal(warnings.match(/share-cache is off/g)?.length, 2);
+});
