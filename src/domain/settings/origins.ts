@@ -2,6 +2,7 @@
 import type { ClusterStatus } from '../monitoring/status.ts';
 import { shownValue, valuesOf, type SettingValues } from './effective.ts';
 import { settingSpecs, type Settings, type SettingSpec } from './table.ts';
+import { containerDefaults } from './topics/notebooks.ts';
 
 export interface ConfiguredSettings {
   /** Whether the cluster's mode has this setting. */
@@ -45,7 +46,7 @@ export function listSettings(
 ): readonly EffectiveSetting[] {
   const live = status === null ? {} : valuesOf(changedAtRunTime(status));
   return settingSpecs.filter(applies).map(({ flag, fallback, effect, read }) => {
-    const standard = defaults[flag] ?? fallback?.toString();
+    const standard = defaults[flag] ?? fallback?.toString() ?? containerDefaults[flag];
     const configured = running[flag] ?? given[flag] ?? standard;
     const value = live[flag] ?? configured;
     const isApplied = flag in live && configured !== undefined && String(read(configured)) !== value;

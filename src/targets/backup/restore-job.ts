@@ -67,8 +67,8 @@ export function relocateSettings(
 }
 
 /**
- * Returns the defaults that the backup's cluster ran with. An earlier release recorded none. Its `egress-mode` is known all the same, and its
- * share gets no cache, which keeps every guarantee.
+ * Returns the defaults that the backup's cluster ran with. An earlier release recorded none. Its `egress-mode` is known all the same, and
+ * its share gets no cache, which keeps every guarantee.
  *
  * @param given the settings that the operator names for the restore
  */

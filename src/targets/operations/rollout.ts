@@ -88,7 +88,7 @@ export async function followRollout(client: ApiClient, id: number, output: Outpu
   }
 }
 
-async function statusWithRetry(client: ApiClient): Promise<ClusterStatus> {
+export async function statusWithRetry(client: ApiClient): Promise<ClusterStatus> {
   const isAbsent = (error: unknown): boolean => hasCode(error, 'REGENT_NO_DAEMON');
   return retry(() => client.status(), daemonAbsenceMs, pollEveryMs, isAbsent);
 }

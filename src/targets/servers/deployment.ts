@@ -1,6 +1,7 @@
 /** A cluster.yaml resolved against the hosts. It is plain JSON without secrets, and every host stores a copy. */
 import { readSettings, type Settings } from '../../domain/settings.ts';
-import { flagsWhere, isChangedByApi } from '../../domain/settings/effects.ts';
+import { flagsWhere, isChangedByApi, provisionedFlags } from '../../domain/settings/effects.ts';
+import { valuesOf } from '../../domain/settings/effective.ts';
 
 export const controlHostCount = 3;
 /** The flags that `scale` and `apply` change in a running daemon. Changing them needs no restart. */
@@ -65,6 +66,8 @@ export interface Deployment {
   readonly shareCache?: '1s';
   /** Absent with `egress-mode: proxy`, as in earlier releases. It outlasts the key in cluster.yaml. */
   readonly egressMode?: 'routed';
+  /** The values of `scale` and `apply` from a restored backup. Like those, each lasts until its key is edited, or until `undeploy`. */
+  readonly applied?: Readonly<Record<string, string>>;
   /** The keys of cluster.yaml as canonical text. Paths name the uploaded copies on the hosts. */
   readonly values: Readonly<Record<string, string>>;
 }
@@ -88,4 +91,10 @@ export function settingsOf({ values }: Pick<Deployment, 'values'>): Settings {
  */
 export function egressOf({ values, calico }: Pick<Deployment, 'values' | 'calico'>): string {
   return values['egress'] ?? (calico.kind === 'external' ? 'direct' : 'none');
+}
+
+/** The changed settings that need new containers. A key that only spells out its default is no change. */
+export function changedProvisionedFlags(before: Pick<Deployment, 'values'>, after: Pick<Deployment, 'values'>): readonly string[] {
+  const [from, to] = [valuesOf(settingsOf(before)), valuesOf(settingsOf(after))];
+  return provisionedFlags.filter((flag) => from[flag] !== to[flag]);
 }

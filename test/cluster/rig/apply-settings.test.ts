@@ -72,7 +72,7 @@ test('a daemon or a gateway that does not start gets its old settings back, and 
 test('a change of the gateway and the daemons is completed without a failed request, although its command is killed', async (t) => {
   const port = await freePort();
   await underLoad(await regent('token'), async () => {
-    const change = ['--metrics', String(port), '--standbys', '1', '--timezone', 'Asia/Tokyo'];
+    const change = ['--metrics', `127.0.0.1:${port}`, '--standbys', '1', '--timezone', 'Asia/Tokyo'];
     const child = spawn(process.execPath, [main, 'apply', '--name', name, ...change], { stdio: ['ignore', 'ignore', 'inherit'] });
     t.after(() => child.kill('SIGKILL'));
     await until('a spare gateway exists', () => services().includes('gateway-spare'), 60_000);
@@ -87,7 +87,8 @@ test('a change of the gateway and the daemons is completed without a failed requ
 test('TLS is turned on and off, and the standby is removed', async () => {
   await regent('apply', '--tls', '--unset', 'standbys,metrics');
   const gateway = new GatewayClient(listen, readClusterFiles(name).settings['tls-cert'] ?? assert.fail('no certificate'));
-  const { status } = await gateway.ask('/.regent/ready').finally(() => gateway.close());
+  const { status } = await gateway.ask('/.regent/ready');
+  await gateway.close();
   assert.deepEqual([status, services().filter((service) => /^(daemon|gateway)/.test(service))], [200, ['daemon', 'gateway']]);
   await regent('apply', '--no-tls');
   assert.equal((await newClient().get('/.regent/ready')).status, 200);
@@ -108,11 +109,14 @@ test("an aborted change of etcd's settings leaves every member with the old ones
   assert.deepEqual([state(), await quotasMib()], original);
 });
 
-test('settings that etcd and Jupyter read as they start reach every container without a failed request', async () => {
+test('settings that etcd and Jupyter read as they start reach every container in one rollout, without a failed request', async () => {
   const [origin, token] = ['https://app.example.org', await regent('token')];
-  const change = ['--etcd-quota', '48', '--allow-origin', origin];
+  const change = ['--etcd-quota', '48', '--allow-origin', origin, '--mem', '900', '--kernels', 'spread'];
+  const { rollout } = await healthy();
   await underLoad(token, () => regent('apply', ...change));
   assert.deepEqual(await quotasMib(), [48, 48, 48]);
+  assert.partialDeepStrictEqual(await healthy(), { rollout: { id: (rollout?.id ?? 0) + 1 }, applied: { memMib: 900, kernels: 'spread' } });
+  assert.partialDeepStrictEqual(state()[0], { settings: { mem: '900', 'etcd-quota': '48', kernels: 'spread' } });
   assert.equal((await newClient().withToken(token).get('api/me', { origin })).headers['access-control-allow-origin'], origin);
   assert.equal(await regent('apply', ...change), 'Nothing to change.');
 });

@@ -14,7 +14,9 @@ const timeZone: ValueKind<string> = {
   normalize: (text) => zoneName(text) ?? text,
 };
 
-/** container/settings.py has the defaults. A fallback would be written to the daemon's configuration, which 0.3.0 would then refuse. */
+/** container/settings.py applies these. A fallback would be written to the daemon's configuration, which 0.3.0 would then refuse. */
+export const containerDefaults: Readonly<Record<string, string>> = { 'keep-outputs': 'on', 'versions-size': '1024', timezone: 'UTC' };
+
 export const notebookSettings = topic('Notebooks:', [
   setting('notebookDir', path('DIR'), {
     help: "a folder of this machine to use as Jupyter's root (default: one on the share)",

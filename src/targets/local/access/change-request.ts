@@ -2,9 +2,9 @@
 import { rmSync } from 'node:fs';
 import { totalmem } from 'node:os';
 import { isDeepStrictEqual } from 'node:util';
-import { unsupportedByDaemon } from '../../../api/errors.ts';
+import { hasCode, unsupportedByDaemon } from '../../../api/errors.ts';
 import type { Change } from '../../../domain/changes/changes.ts';
-import { RegentError, UsageError } from '../../../domain/errors.ts';
+import { RegentError, UsageError, errorMessageOf } from '../../../domain/errors.ts';
 import { isActive } from '../../../domain/changes/rollout.ts';
 import { defaultMemoryMib, externalMesosMemoryMib, givenValues } from '../../../domain/settings.ts';
 import { recordPendingChange, saveSettings, settlePendingChange, type SettingsUpdate } from '../apply/pending-change.ts';
@@ -20,7 +20,7 @@ import { changeOf, type ChangeRequest } from '../../operations/change-request.ts
 import { readClusterFiles } from './cluster-files.ts';
 import type { Options } from '../../../config/options.ts';
 import type { Cluster } from '../../target.ts';
-import { mergeSettings, type MergedSettings } from '../lifecycle/merge-settings.ts';
+import { droppedBy, type MergedSettings } from '../lifecycle/merge-settings.ts';
 import { refuseNamedFiles } from '../../host-folders/named-files.ts';
 import { phasesOf, type Output } from '../../../util/output.ts';
 import { localSettings } from '../lifecycle/start-settings.ts';
@@ -34,7 +34,7 @@ import { upkeepLockWaitMs, withLock } from '../../../util/lock.ts';
 import { provideNeeds } from '../../../provision/needs/needs.ts';
 import { dataPrograms, imageToBuild } from '../needs.ts';
 import { flagsWhere, needsRestart, needsStep } from '../../../domain/settings/effects.ts';
-import { kernelWaitOf } from '../../operations/kernel-wait.ts';
+import { mergeKeepingStorage } from '../share/setting.ts';
 import { resumeRestart } from '../apply/resume-restart.ts';
 
 const changeable = flagsWhere(({ commands }) => commands.includes('apply'));
@@ -42,19 +42,24 @@ const changeable = flagsWhere(({ commands }) => commands.includes('apply'));
 export async function localRequest({ name, api }: Cluster, options: Options, output: Output): Promise<ChangeRequest> {
   if (readUpgradeRecord(name) !== null)
     throw new RegentError('REGENT_NOT_NOW', 'an upgrade is unfinished', { next: 'Finish it with `./regent upgrade` first.' });
+  const warn = (message: string): void => output.err(`regent: ${message}\n`);
   const sources = sourcesOf({ ...options, name }, process.env, { imageIsPath: true });
-  const given = changeable.filter((flag) => flag in givenValues(sources));
+  const given = changeable.filter((flag) => flag in givenValues(sources) || droppedBy(options).has(flag));
   // Closing egress must not wait for another change's busy kernels.
   const isLive = given.length > 0 && given.every((flag) => needsStep([flag], 'live'));
-  if (!isLive && options['dryRun'] !== true) await resumeRestart(name, output);
+  if (!isLive && options['dryRun'] !== true)
+    await resumeRestart(name, output).catch((error: unknown) => {
+      if (given.length === 0 || !hasCode(error, 'REGENT_ROLLED_BACK')) throw error;
+      warn(`warning: ${errorMessageOf(error)}`);
+    });
   const { rollout, applied, size } = await api.status();
   if (applied === undefined) throw unsupportedByDaemon();
   await settlePendingChange(name);
-  const warn = (message: string): void => output.err(`regent: ${message}\n`);
   const { cluster, settings: config } = readClusterFiles(name);
   const saved = readSavedSettings(clusterPaths(name), cluster);
   const fixed = Object.entries(valuesInEffect(cluster, config)).filter(([flag]) => !changeable.includes(flag));
-  const merged = mergeSettings(sources, options, { saved: saved.settings, defaults: saved.defaults, running: Object.fromEntries(fixed) });
+  const existing = { saved: saved.settings, defaults: saved.defaults, running: Object.fromEntries(fixed) };
+  const merged = mergeKeepingStorage(sources, options, existing, cluster);
   const { settings, explicit, inherited, defaults } = merged;
   if (cluster.notebookDir !== undefined) refuseNamedFiles(cluster.notebookDir.path, settings, options['config']);
   const isNamed = (flag: string): boolean =>
@@ -85,7 +90,9 @@ export async function localRequest({ name, api }: Cluster, options: Options, out
     Object.fromEntries(flags.filter(isNamed).map((flag) => [flag, explicit[flag] ?? null]));
   const restarting = flagsWhere(needsRestart).filter(isNamed);
   const restart =
-    restarting.length === 0 ? null : await (await import('../apply/plan-restart.ts')).planRestart(merged, savedValues(restarting), output);
+    restarting.length === 0
+      ? null
+      : await (await import('../apply/plan-restart.ts')).planRestart(merged, savedValues(restarting), options, output);
 
   async function loadImage(): Promise<string> {
     const phase = phasesOf(output);
@@ -100,7 +107,7 @@ export async function localRequest({ name, api }: Cluster, options: Options, out
   }
 
   return {
-    change,
+    change: { ...change, generation: restart?.generation },
     hostChanges: [
       ...(restart?.steps ?? []),
       ...added.map((folder) => `data: show ${describeFolder(folder)}`),
@@ -110,7 +117,6 @@ export async function localRequest({ name, api }: Cluster, options: Options, out
       // The build comes first, because it can still refuse a package.
       const isLoaded = change.image === undefined || isSameImage || (isActive(rollout) && rollout?.to.image === change.image);
       const prepared = isLoaded ? change : { ...change, image: await loadImage() };
-      await restart?.run(kernelWaitOf(options));
       if (isNamed('data')) {
         if (folders.length > 0) await provideNeeds({ programs: dataPrograms }, output);
         await withLock(name, upkeepLockWaitMs, async () => {
@@ -119,7 +125,8 @@ export async function localRequest({ name, api }: Cluster, options: Options, out
         });
         for (const problem of dataProblems(clusterPaths(name))) warn(`warning: ${problem}`);
       }
-      const { rolloutId, isResumed, to } = await planRollout(api, prepared);
+      const plan = await planRollout(api, { ...prepared, generation: restart?.generation });
+      const { rolloutId, isResumed, to } = plan;
       // An earlier rollout may have finished while the image was built.
       await settlePendingChange(name);
       const update: SettingsUpdate = {
@@ -137,9 +144,16 @@ export async function localRequest({ name, api }: Cluster, options: Options, out
         ...(readsImage && { imageInputs }),
       };
       if (rolloutId === null && !isActive(rollout)) await saveSettings(name, update);
-      if (rolloutId !== null && !isResumed) await recordPendingChange(name, { ...update, rolloutId, to });
       for (const [flag, value] of Object.entries({ kernels: change.kernels, 'log-level': change.logLevel, egress: change.egress }))
         if (value !== undefined) await saveSettings(name, { saved: savedValues([flag]), daemon: { [flag]: value } });
+      if (restart !== null) {
+        // What changes at once does not wait for the restart, whose record holds all the rest.
+        const { warnings } = await rollOut({ kernels: change.kernels, logLevel: change.logLevel, egress: change.egress });
+        await restart.run(rolloutId === null ? null : { to, update });
+        return { ...plan, warnings };
+      }
+      if (restarting.length > 0) await saveSettings(name, { saved: savedValues(restarting), daemon: {} });
+      if (rolloutId !== null && !isResumed) await recordPendingChange(name, { ...update, rolloutId, to });
       try {
         return await rollOut(prepared);
       } finally {

@@ -1,5 +1,5 @@
 /** Plans and checks the part of an `apply` that restarts the gateway or the daemons. */
-import { globSync, readFileSync, statSync } from 'node:fs';
+import { globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { probeGateway } from '../../../adapters/readiness.ts';
@@ -11,14 +11,7 @@ import { MachineError, RegentError } from '../../../domain/errors.ts';
 import { etcdLimits } from '../../../domain/etcd/etcd-limits.ts';
 import { metricsPorts } from '../../../domain/monitoring/metrics-ports.ts';
 import { isOperational, type ClusterStatus } from '../../../domain/monitoring/status.ts';
-import {
-  parseInspect,
-  parseListen,
-  readSettings,
-  requireSafeAddresses,
-  type Settings,
-  type SettingSpec,
-} from '../../../domain/settings.ts';
+import { parseInspect, parseListen, readSettings, requireSafeAddresses, type Settings } from '../../../domain/settings.ts';
 import { shownValue, valuesOf } from '../../../domain/settings/effective.ts';
 import { flagsWhere, needsRestart, needsStep } from '../../../domain/settings/effects.ts';
 import { withoutLogins } from '../../../domain/settings/topics/logins.ts';
@@ -26,8 +19,7 @@ import { backupPrograms, provideNeeds } from '../../../provision/needs/needs.ts'
 import { withLock } from '../../../util/lock.ts';
 import type { Output } from '../../../util/output.ts';
 import { isPortFree } from '../../../util/ports.ts';
-import type { KernelWaitRequest } from '../../operations/kernel-wait.ts';
-import { describePlan } from '../../operations/rollout.ts';
+import { kernelWaitOf } from '../../operations/kernel-wait.ts';
 import { localApi } from '../access/api.ts';
 import { readClusterFiles } from '../access/cluster-files.ts';
 import { upgradeRequired } from '../access/earlier-release.ts';
@@ -35,37 +27,45 @@ import { inspectAddress } from '../access/urls.ts';
 import { servicesFolder, type LocalCluster } from '../description.ts';
 import type { MergedSettings } from '../lifecycle/merge-settings.ts';
 import { authorityFileOf, certificateFolder, checkGivenSettings, hasOwnCertificate } from '../lifecycle/start.ts';
-import { daemonServices, servicePid } from '../services.ts';
+import { servicePid } from '../services.ts';
 import { upgradeLock } from '../upgrade/record.ts';
 import { requireSameVersion } from '../versions/running.ts';
-import { saveSettings, type Patch } from './pending-change.ts';
-import { requireNoRestart, type RestartRecord } from './restart-record.ts';
+import type { Patch } from './pending-change.ts';
+import { requireNoRestart, type RestartRecord, type RolloutRecord } from './restart-record.ts';
 import { runRestart } from './restart.ts';
 import { labUrl } from '../../../daemon/lab-url.ts';
+import type { Options } from '../../../config/options.ts';
 
 export interface RestartPlan {
   readonly steps: readonly string[];
-  readonly run: (wait: KernelWaitRequest) => Promise<void>;
+  /** Set if the settings need new containers. */
+  readonly generation: number | undefined;
+  /** @param containers the rollout that follows the restart, with any change of the image and the resources */
+  readonly run: (containers: Pick<RolloutRecord, 'to' | 'update'> | null) => Promise<void>;
 }
 
 /** The upkeep service takes the lock for a moment after each change. */
 const lockWaitMs = 3_000;
+/** The option of such a file restarts the daemon even if the path is the same, because the content may be new. */
+const filesReadOnce = ['oidc-secret-file', 'mesos-secret-file', 'mesos-ca'];
 
 /**
- * Changes nothing until the plan is run.
+ * Resolves to `null` if no service needs a restart. Changes nothing until the plan is run.
  *
  * @param saved the named settings that need a restart, as they are to be saved
  * @throws {RegentError} if a value, a file or a port is unusable, or the cluster cannot take the change now
  */
-export async function planRestart(merged: MergedSettings, saved: Patch, output: Output): Promise<RestartPlan> {
+export async function planRestart(merged: MergedSettings, saved: Patch, options: Options, output: Output): Promise<RestartPlan | null> {
   const { name } = merged.settings;
   const { cluster, settings: config } = readClusterFiles(name);
   const before = readSettings([{ place: (flag) => `the setting ${flag} of the running cluster`, values: config }]);
   const after = await resolve(cluster, merged.settings, before);
   const flags = flagsWhere(
-    (spec) => needsRestart(spec) && (!isSame(before[spec.key], after[spec.key]) || (spec.flag in saved && isEdited(cluster, spec, after))),
+    (spec) =>
+      needsRestart(spec) &&
+      (!isSame(before[spec.key], after[spec.key]) || (filesReadOnce.includes(spec.flag) && options[spec.key] !== undefined)),
   );
-  if (flags.length === 0) return { steps: [], run: () => saveSettings(name, { saved, daemon: {} }) };
+  if (flags.length === 0) return null;
 
   if (cluster.isVersioned !== true) throw upgradeRequired(name);
   requireSameVersion(name);
@@ -75,20 +75,18 @@ export async function planRestart(merged: MergedSettings, saved: Patch, output: 
   const { rollout, applied } = await requireSettled(name);
   const patchOf = (settings: Settings): Patch => Object.fromEntries(flags.map((flag) => [flag, valuesOf(settings)[flag] ?? null]));
   const [from, to] = [patchOf(before), patchOf(after)];
-  const replaces = needsStep(flags, 'rollout');
-  const quota = 'etcd-quota' in to && { etcdQuotaMib: etcdLimits(applied?.memMib ?? 0, after.etcdQuota).quotaMib };
+  const etcdQuotaMib = etcdLimits(after.mem ?? applied?.memMib ?? 0, after.etcdQuota).quotaMib;
+  if ('etcd-quota' in to) await localApi(name).call(applyChange, { etcdQuotaMib, dryRun: true });
   const steps = [
     ...flags.map((flag) => describeChange(flag, from[flag] ?? null, to[flag] ?? null)),
     ...(['gateway', 'daemon'] as const).filter((service) => needsStep(flags, service)).map((service) => `restart the ${service}`),
-    ...(replaces
-      ? describePlan(await localApi(name).call(applyChange, { generation: nextGeneration(rollout), ...quota, dryRun: true }))
-      : []),
     ...warningsOf(flags, before, after).map((warning) => `warning: ${warning}`),
   ];
 
-  async function run(wait: KernelWaitRequest): Promise<void> {
+  async function run(containers: Parameters<RestartPlan['run']>[0]): Promise<void> {
     const status = await requireSettled(name);
-    if (!isDeepStrictEqual(readClusterFiles(name).settings, config))
+    const current = readClusterFiles(name).settings;
+    if (flagsWhere(needsRestart).some((flag) => current[flag] !== config[flag]))
       throw new RegentError('REGENT_NOT_NOW', 'another command has changed the settings', { next: 'Repeat this command.' });
     if (after.backupRepository !== undefined) await provideNeeds({ programs: backupPrograms }, output);
     const previous: RestartRecord['previous'] = {
@@ -99,10 +97,13 @@ export async function planRestart(merged: MergedSettings, saved: Patch, output: 
         globSync(join(certificateFolder(name), '*.{pem,json}')).map((file) => [file, readFileSync(file, 'utf8')]),
       ),
     };
-    const request = replaces && { rollout: { ...wait, generation: nextGeneration(status.rollout) } };
+    const request = containers && {
+      rollout: { ...containers, to: { ...containers.to, generation: nextGeneration(status.rollout) }, wait: kernelWaitOf(options) },
+    };
     await runRestart(name, { step: 'services', from, to, saved, previous, ...request }, output);
   }
-  return { steps, run: (wait) => withLock(upgradeLock(name), lockWaitMs, () => run(wait)) };
+  const generation = needsStep(flags, 'rollout') ? nextGeneration(rollout) : undefined;
+  return { steps, generation, run: (containers) => withLock(upgradeLock(name), lockWaitMs, () => run(containers)) };
 }
 
 /** A switch without a default is off. */
@@ -120,15 +121,6 @@ async function resolve({ name, mesos }: LocalCluster, settings: Settings, before
     ...(settings.logins !== true && withoutLogins),
     inspect: keepsPort ? before.inspect : await inspectAddress(settings.inspect, undefined),
   };
-}
-
-/** Whether the setting's file has changed since a daemon started. A certificate does not count, because it is reloaded. */
-function isEdited(cluster: LocalCluster, { key, placeholder, effect }: SettingSpec, settings: Settings): boolean {
-  const file = settings[key];
-  if (placeholder !== 'FILE' || effect.includes('gateway') || typeof file !== 'string') return false;
-  const folder = servicesFolder(cluster);
-  const changedMs = (path: string): number => statSync(path, { throwIfNoEntry: false })?.ctimeMs ?? 0;
-  return daemonServices(folder).some((daemon) => changedMs(file) > changedMs(join(folder, daemon, 'supervise/pid')));
 }
 
 function listenersOf({ inspect, apiListen = '', metrics, standbys }: Settings): readonly { flag: string; address: string; port: number }[] {
@@ -175,7 +167,11 @@ function warningsOf(flags: readonly string[], before: Settings, after: Settings)
   const authority = authorityFileOf(after);
   const inKernels = ['timezone', 'checkpoints', 'egress-proxy'].filter((flag) => has(flag));
   return [
-    ...(has('logins') ? ['the token is replaced, and everyone must log in again'] : []),
+    ...(has('logins') ? ['the token is replaced, and all sessions, personal tokens and invitations end, even after a rollback'] : []),
+    ...(before.oidcRecheck !== undefined && (has('oidc-issuer') || after.oidcRecheck === undefined)
+      ? ["the provider's refresh tokens are deleted, even after a rollback"]
+      : []),
+    ...(has('versions-size') ? ['earlier versions and deleted files that exceed versions-size are deleted for good'] : []),
     ...((before.tlsCert === undefined) === (after.tlsCert === undefined) ? [] : [`users must open Jupyter again, at ${labUrl(after)}`]),
     ...(authority !== null && has('tls-cert', 'host-names', 'inspect') ? [`browsers may have to import a new CA from ${authority}`] : []),
     ...(inKernels.length > 0 ? [`running kernels and terminals keep their ${inKernels.join(', ')} until they restart`] : []),

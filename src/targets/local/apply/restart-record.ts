@@ -1,6 +1,6 @@
 /**
- * The record of an unfinished `apply` that restarts services. It is in the run folder, and the settings are saved last, so `down` or a reboot
- * cancels the change.
+ * The record of an unfinished `apply` that restarts services. It is in the run folder, and the settings are saved last, so `down` or a
+ * reboot cancels the change.
  */
 import { existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
@@ -11,7 +11,16 @@ import { tryReadJson, writeDurably } from '../../../util/files.ts';
 import type { KernelWaitRequest } from '../../operations/kernel-wait.ts';
 import { clusterPaths } from '../description.ts';
 import type { UpgradeRecord } from '../upgrade/record.ts';
-import type { Patch } from './pending-change.ts';
+import type { Patch, SettingsUpdate } from './pending-change.ts';
+import type { ContainerSettings } from '../../../domain/changes/changes.ts';
+
+export interface RolloutRecord {
+  /** Its generation identifies the rollout. */
+  readonly to: ContainerSettings;
+  /** What to save if it completes. */
+  readonly update: SettingsUpdate;
+  readonly wait: KernelWaitRequest;
+}
 
 export interface RestartRecord extends Pick<UpgradeRecord, 'step' | 'failure'> {
   /** The changed values in the daemon's configuration. */
@@ -19,7 +28,7 @@ export interface RestartRecord extends Pick<UpgradeRecord, 'step' | 'failure'> {
   readonly to: Patch;
   readonly saved: Patch;
   /** Set if the containers must be replaced too. */
-  readonly rollout?: KernelWaitRequest & { readonly generation: number };
+  readonly rollout?: RolloutRecord;
   /** The cluster before the change. */
   readonly previous: {
     readonly gatewayPid: number | null;

@@ -1,6 +1,6 @@
 /** Restarts the gateway and the daemons with new settings, as an upgrade does with a new version. */
 import { hasCode } from '../../../api/errors.ts';
-import { applyChange } from '../../../api/routes/rollout.ts';
+import { abortRollout, applyChange } from '../../../api/routes/rollout.ts';
 import { nextGeneration } from '../../../domain/changes/changes.ts';
 import { isAdvancing } from '../../../domain/changes/rollout.ts';
 import { RegentError, errorMessageOf } from '../../../domain/errors.ts';
@@ -11,7 +11,7 @@ import { nodeOf } from '../../../provision/versions/contents.ts';
 import { commandVersion } from '../../../provision/versions/manifest.ts';
 import { withLock } from '../../../util/lock.ts';
 import { phasesOf, type Output } from '../../../util/output.ts';
-import { followRollout, rollOut } from '../../operations/rollout.ts';
+import { followRollout, rollOut, statusWithRetry } from '../../operations/rollout.ts';
 import { localApi, readStatus } from '../access/api.ts';
 import { readClusterFiles, socketPath } from '../access/cluster-files.ts';
 import { servicesFolder, type LocalCluster } from '../description.ts';
@@ -24,8 +24,8 @@ import { prepareSpareGateway, switchGateway } from '../upgrade/switch-gateway.ts
 import { restoreServiceFiles, stableMs } from '../upgrade/switch-services.ts';
 import { requireSameVersion } from '../versions/running.ts';
 import { versions } from '../versions/store.ts';
-import { saveSettings } from './pending-change.ts';
-import { restartRecordFile, writeRestartRecord, type RestartRecord } from './restart-record.ts';
+import { recordPendingChange, saveSettings, settlePendingChange } from './pending-change.ts';
+import { readRestartRecord, restartRecordFile, writeRestartRecord, type RestartRecord, type RolloutRecord } from './restart-record.ts';
 
 const lockWaitMs = 30_000;
 
@@ -48,7 +48,7 @@ export async function runRestart(name: string, record: RestartRecord, output: Ou
   let outcome = 'The cluster has its previous settings. Fix the cause, then repeat the command.';
   const steps = {
     services: () => phase('services', () => switchSettings(cluster, record, 'to')),
-    containers: () => replaceContainers(name, record, output),
+    containers: async () => record.rollout && replaceContainers(name, record.rollout, output).catch(rollBackIfFinal),
     commit: () => saveSettings(name, { saved: record.saved, daemon: {} }),
     // Another attempt would only restart the services of an unhealthy cluster again and again.
     rollback: () =>
@@ -63,6 +63,9 @@ export async function runRestart(name: string, record: RestartRecord, output: Ou
     // The next handover may be that of an upgrade's rollback, which runs the gateway's script as it is now.
     if (next === null) addClusterServices(cluster, runtime(), settings);
     writeRestartRecord(name, next);
+  }).catch((error: unknown) => {
+    const next = 'The cluster keeps trying. Follow the change with `./regent apply`, or cancel it with `./regent down`.';
+    throw error instanceof RegentError && readRestartRecord(name) !== null ? Object.assign(error, { next }) : error;
   });
   if (failure !== null) throw new RegentError('REGENT_ROLLED_BACK', `the change was rolled back: ${failure}`, { next: outcome });
 }
@@ -96,13 +99,23 @@ function switchSettings(cluster: LocalCluster, record: RestartRecord, side: 'fro
 }
 
 /** Fails as soon as the rollout turns back, because the daemon must not give the new settings to the containers of that rollback. */
-async function replaceContainers(name: string, { rollout: request }: RestartRecord, output: Output): Promise<void> {
-  if (request === undefined) return;
+async function replaceContainers(name: string, { to, update, wait }: RolloutRecord, output: Output): Promise<void> {
   const api = localApi(name);
-  const { rollout } = await api.status();
-  const id = rollout?.to.generation === request.generation ? rollout.id : (await api.call(applyChange, request)).rolloutId;
-  const ended = id === null ? null : await followRollout(api, id, output, isAdvancing);
-  if (ended !== null && ended.phase !== 'complete') throw new RegentError('REGENT_ROLLED_BACK', ended.reason);
+  const { image, cpus, memMib, generation } = to;
+  const { rollout } = await statusWithRetry(api);
+  const hasBegun = rollout !== undefined && rollout.to.generation === generation;
+  const rolloutId = hasBegun ? rollout.id : (await api.call(applyChange, { image, cpus, memMib, generation, ...wait })).rolloutId;
+  if (rolloutId === null) return;
+  await recordPendingChange(name, { ...update, rolloutId, to });
+  const { phase, reason } = await followRollout(api, rolloutId, output, isAdvancing);
+  if (phase !== 'complete') throw new RegentError('REGENT_ROLLED_BACK', reason);
+  await settlePendingChange(name);
+}
+
+/** A daemon that stays down, or that refuses the rollout, would fail every further attempt too. */
+function rollBackIfFinal(error: unknown): never {
+  const isFinal = hasCode(error, 'REGENT_NO_DAEMON') || hasCode(error, 'REGENT_USAGE');
+  throw isFinal ? new RegentError('REGENT_ROLLED_BACK', errorMessageOf(error), { cause: error }) : error;
 }
 
 async function rollBack(cluster: LocalCluster, record: RestartRecord, output: Output): Promise<void> {
@@ -112,9 +125,12 @@ async function rollBack(cluster: LocalCluster, record: RestartRecord, output: Ou
   await switchSettings(cluster, record, 'from');
   const api = localApi(name);
   const { rollout } = await api.status();
-  if (record.rollout === undefined || rollout?.to.generation !== record.rollout.generation) return;
+  if (record.rollout === undefined || rollout === undefined || rollout.to.generation !== record.rollout.to.generation) return;
+  if (isAdvancing(rollout)) await api.call(abortRollout, undefined);
   await followRollout(api, rollout.id, output);
+  await settlePendingChange(name);
+  if (!needsStep(Object.keys(record.to), 'rollout')) return;
   // A container that the rollback launched before the daemon's restart has the old generation, but the new settings.
   if ((await api.status()).containers.some(({ taskId }) => changed.some((each) => each.taskId === taskId)))
-    await rollOut(api, { ...record.rollout, generation: nextGeneration(rollout) }, output);
+    await rollOut(api, { ...record.rollout.wait, generation: nextGeneration(rollout) }, output);
 }

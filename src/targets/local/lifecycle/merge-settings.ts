@@ -130,5 +130,5 @@ export function howToChange(name: string, changes: Changes): string {
 export function asOption({ flag, placeholder }: SettingSpec, value: string | undefined): string {
   if (value === undefined) return `--unset ${flag}`;
   if (placeholder === '') return value === 'true' ? `--${flag}` : `--no-${flag}`;
-  return `--${flag} ${shellQuote(value.replace(/(?<!^sftp:)\/\/.*@/, '//…@'))}`;
+  return `--${flag} ${shellQuote(value.replace(/(?<!^sftp:)\/\/.*@/, '//USER:PASSWORD@'))}`;
 }

@@ -32,6 +32,9 @@ import { defaultsOf, valuesOf } from '../../../domain/settings/effective.ts';
 /** The settings that determine the node image. */
 export const imageFlags: readonly string[] = ['image', 'notebook', 'requirements', 'debian-packages'];
 
+/** The rest of the machine's memory is for the host and the cluster's services. */
+const maxContainerShare = 2 / 3;
+
 export interface StartPlan extends MergedSettings, Pick<SavedSettings, 'addresses' | 'imageInputs'> {
   /** The image of the running cluster, which stays until `down`; `null` if no cluster runs. */
   readonly runningImage: string | null;
@@ -97,7 +100,7 @@ export function planStart(options: Readonly<Record<string, unknown>>, output: Ou
 export function withFittingMemory(merged: MergedSettings, machineMib: number, warn: (message: string) => void): MergedSettings {
   const { mem: stored, ...defaults } = merged.defaults;
   const { mem = 0, nodes, agents } = merged.settings;
-  const fits = nodes * mem <= machineMib && agents * Math.floor(machineMib / 2 / mem) >= nodes;
+  const fits = nodes * mem <= maxContainerShare * machineMib && agents * Math.floor(machineMib / 2 / mem) >= nodes;
   if (stored === undefined || fits || mem <= defaultMemoryMib(machineMib, nodes)) return merged;
   warn(`warning: mem returns to its default, because this machine has no room for ${nodes} containers of ${mem} MiB`);
   return { ...merged, defaults, settings: { ...merged.settings, mem: undefined } };

@@ -33,6 +33,7 @@ function daemonValues(context: PartContext): Readonly<Record<string, string | un
     name,
     socket: undefined,
     egress: egressOf(deployment),
+    ...deployment.applied,
     ...(deployment.egressMode === 'routed' && { 'egress-mode': 'routed' }),
     standbys: String(controlHostCount - 1),
     listen: `${floatingAddress ?? '0.0.0.0'}:${ports.gateway}`,

@@ -1,9 +1,8 @@
 /** The plan as the operator reads it. */
-import { isControlHost, type Host } from '../deployment.ts';
+import { changedProvisionedFlags, isControlHost, type Host } from '../deployment.ts';
 import { routesPool } from '../parts/mesh.ts';
 import { inParallel } from '../server.ts';
 import { deploymentAt, type Plan } from './plan.ts';
-import { provisionedFlags } from '../../../domain/settings/effects.ts';
 
 /** One line per step; none if nothing differs. */
 export async function describePlan(plan: Plan): Promise<readonly string[]> {
@@ -52,7 +51,7 @@ function settingChanges({ fleet, target: { deployment: after } }: Plan): readonl
     ...Object.keys({ ...before.values, ...after.values })
       .filter((flag) => before.values[flag] !== after.values[flag])
       .map((flag) => `change ${flag} from ${shown(before.values[flag])} to ${shown(after.values[flag])}`),
-    ...(fleet.record?.state === 'running' && provisionedFlags.some((flag) => before.values[flag] !== after.values[flag])
+    ...(fleet.record?.state === 'running' && changedProvisionedFlags(before, after).length > 0
       ? ['replace the containers with ones that have these settings, one at a time']
       : []),
     ...(before.shareCache === after.shareCache ? [] : ['warning: each host remounts the share, which invalidates its open files']),

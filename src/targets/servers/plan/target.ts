@@ -23,8 +23,6 @@ export interface BackupSource {
   readonly id: string;
   /** The daemon's secrets. */
   readonly secrets: Secrets;
-  /** The values of `scale` and `apply` that override cluster.yaml, by flag. */
-  readonly applied: Deployment['values'];
   /** Throws at the end if the checksum is wrong. */
   readonly readArchive: () => AsyncIterable<Buffer>;
 }

@@ -1,9 +1,8 @@
 /** The steps before and after the parts of a stage are applied. */
-import { controlHosts, liveFlags, type Deployment } from '../deployment.ts';
+import { changedProvisionedFlags, controlHosts, liveFlags, type Deployment } from '../deployment.ts';
 import { deploymentAt } from '../plan/plan.ts';
 import { inParallel } from '../server.ts';
 import type { Session } from './session.ts';
-import { provisionedFlags } from '../../../domain/settings/effects.ts';
 
 /** Waits until the leaving hosts hold nothing that the others lack, and moves their containers away. */
 export async function vacate(session: Session, position: number): Promise<void> {
@@ -71,8 +70,8 @@ export async function retireDeparted({ record, plan, report }: Session): Promise
 function changedContainerFlags({ record, plan }: Session): readonly string[] {
   const valueOf = ({ image, values }: Deployment, flag: string): string | undefined => (flag === 'image' ? image.tag : values[flag]);
   const earlier = [record.settled?.deployment ?? [], plan.fleet.record?.deployment ?? []].flat();
-  const flags = record.state === 'running' ? [...liveFlags, ...provisionedFlags] : liveFlags;
-  return flags.filter((flag) => earlier.some((each) => valueOf(each, flag) !== valueOf(record.deployment, flag)));
+  const live = liveFlags.filter((flag) => earlier.some((each) => valueOf(each, flag) !== valueOf(record.deployment, flag)));
+  return record.state === 'running' ? [...live, ...earlier.flatMap((each) => changedProvisionedFlags(each, record.deployment))] : live;
 }
 
 /** Waits for the containers, changes their settings, and records the stage as complete. */
@@ -87,8 +86,7 @@ export async function settle(session: Session, position: number): Promise<void> 
   await workload.undrain([...(record.drained ?? []), ...record.deployment.departed.map(({ name }) => name)]);
   const flags = changedContainerFlags(session);
   const deployment = { ...record.deployment, departed: [] };
-  const { applied = {} } = environment.backup ?? {};
-  await workload.change({ ...deployment, values: { ...deployment.values, ...applied } }, [...flags, ...Object.keys(applied)]);
+  await workload.change(deployment, flags);
   if (session.report.changes.length > 0) await inParallel(hosts, (host) => session.serverOf(host).call('flush'));
   const settled = { deployment, parts: environment.parts.map(({ name }) => name) };
   await session.commit({ state: 'running', deployment, settled, joining: [], drained: [], restore: null });

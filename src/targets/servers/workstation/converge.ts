@@ -68,7 +68,7 @@ export function converge(file: ClusterFile, options: Options, output: Output, re
         requireUsableServers(fleet);
         if (record !== null) requireSameRestore(record, backup);
         const onHosts = fleet.listed.flatMap(({ facts }) => facts.artifacts);
-        const known = { record, onHosts, secrets: { ...backup?.files, ...fleet.secrets }, original: backup?.original };
+        const known = { record, onHosts, secrets: { ...backup?.files, ...fleet.secrets }, restored: backup };
         const target = await resolveTarget({ ...known, file, prefersLocalImage, warn, onDetail: environment.onDetail });
         const secrets = { ...target.secrets, ...(backup && { 'key-file': backup.keyFile }) };
         return makePlan(fleet, { ...target, secrets }, parts, environment.paths);

@@ -6,10 +6,12 @@ import { warn, type Output } from '../../../util/output.ts';
 import { restoredDefaults } from '../../backup/restore-job.ts';
 import { liveFlags, type Deployment } from '../deployment.ts';
 import { canRoute } from '../plan/egress-mode.ts';
-import type { BackupSource } from '../plan/target.ts';
+import type { DeploymentRecord } from '../record.ts';
 import { inapplicable, type ClusterFile } from './cluster-file.ts';
 
-export interface KeptSettings extends Pick<BackupSource, 'applied'> {
+export interface KeptSettings {
+  /** The values of `scale` and `apply` that override the file. */
+  readonly applied: Deployment['values'];
   /** The settings that outlast their keys in the file. */
   readonly original: Pick<Deployment, 'shareCache' | 'egressMode'>;
 }
@@ -47,4 +49,12 @@ export function keptSettings(
   for (const [flag, value] of Object.entries(lost))
     warn(output, `the setting ${flag} follows ${path}, and is not restored. It was "${shownValue(flag, value)}"`);
   return { original, applied };
+}
+
+/** The restored values of `scale` and `apply` that outlast a deploy of this file. */
+export function stillApplied(
+  { state, deployment }: Pick<DeploymentRecord, 'state'> & { readonly deployment: Pick<Deployment, 'applied' | 'values'> },
+  values: ClusterFile['values'],
+): Deployment['values'] {
+  return state === 'stopped' ? {} : pickValues(deployment.applied ?? {}, ({ flag }) => values[flag] === deployment.values[flag]);
 }

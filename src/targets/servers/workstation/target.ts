@@ -32,13 +32,13 @@ import { refuse } from './cluster-file.ts';
 import { resolveEnginePackage, type PackageRequest } from './engine-package.ts';
 import { egressModeFor } from '../plan/egress-mode.ts';
 import { requireOpenableHostPorts } from '../../../domain/settings/host-ports.ts';
-import type { KeptSettings } from './kept-settings.ts';
+import { stillApplied, type KeptSettings } from './kept-settings.ts';
 
 export interface TargetRequest extends Pick<Fleet, 'record' | 'secrets'>, PackageRequest {
   /** Use this workstation's image even if the deployed one has the same inputs, as after `image --renew`. */
   readonly prefersLocalImage: boolean;
   /** In a restore, what the backup's cluster had. */
-  readonly original?: KeptSettings['original'] | undefined;
+  readonly restored?: KeptSettings | undefined;
   readonly warn: (message: string) => void;
 }
 
@@ -59,10 +59,12 @@ export async function resolveTarget(request: TargetRequest): Promise<Target> {
     etcdMinor: etcdMinorOf(installationRoot),
   };
   requireCompatible(request, release);
-  const previous = record?.deployment ?? request.original;
+  const previous = record?.deployment ?? request.restored?.original;
+  const applied = record === null ? { ...request.restored?.applied } : stillApplied(record, file.values);
   const egressMode = egressModeFor(file.settings, previous);
   requireOpenableHostPorts({
     ...file.settings,
+    egress: applied['egress']?.split(',') ?? file.settings.egress,
     egressMode,
     listen: `:${httpsPort}`,
     apiListen: `:${apiPort}`,
@@ -96,6 +98,7 @@ export async function resolveTarget(request: TargetRequest): Promise<Target> {
       image: imageOnHosts(paths, tag),
       ...(shareCacheFor(file.settings, previous) === '1s' && { shareCache: '1s' }),
       ...(egressMode === 'routed' && { egressMode }),
+      ...(Object.keys(applied).length > 0 && { applied }),
       values: Object.fromEntries(values),
     },
   };

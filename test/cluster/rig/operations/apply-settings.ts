@@ -58,9 +58,14 @@ export function settingsUnderLoadTests(): void {
 
     const token = await staying.createToken('load');
     const { id } = (await staying.json('POST', 'api/kernels', {})) as { id: string };
-    const code = 'import os, time\nopen("began", "w").close()\nwhile not os.path.exists("applied"): time.sleep(0.2)\nprint(6 * 7)';
+    const code = `import os, time
+os.chdir("/shared/notebooks")
+open("began", "w").close()
+while not os.path.exists("applied"): time.sleep(0.2)
+print(6 * 7)`;
     const cell = runCell(staying.socketUrl(`api/kernels/${id}/channels?token=${token}`), code, false, { timeoutMs: 240_000 }).catch(String);
-    await until('the cell runs', async () => (await staying.get('api/contents/began')).status === 200, 60_000, 200);
+    const began = until('the cell runs', async () => (await staying.get('api/contents/began')).status === 200, 60_000, 200);
+    assert.equal(await Promise.race([began, cell]), true);
 
     const repository = join(scratch, 'scheduled');
     const schedule = [

@@ -9,6 +9,8 @@ import { listSettings } from '../../../../src/domain/settings/origins.ts';
 import { gatewayProgram } from '../../../../src/provision/gateway.ts';
 import { externalRequest, serversRequest } from '../../../../src/targets/operations/change-request.ts';
 import type { Output } from '../../../../src/util/output.ts';
+import { containerDefaults } from '../../../../src/domain/settings/topics/notebooks.ts';
+import { changedProvisionedFlags } from '../../../../src/targets/servers/deployment.ts';
 
 test('every option of up declares its effect, and only the layout needs a stop', () => {
   assert.deepEqual(
@@ -63,6 +65,7 @@ test('each effective setting has its origin, and no password', () => {
   assert.partialDeepStrictEqual(Object.fromEntries(listed.map(({ key, origin, value }) => [key, `${origin} ${value}`])), {
     cpus: 'set 1',
     mem: 'default 900',
+    timezone: 'default UTC',
     egress: 'applied none',
     pool: 'derived 10.60.0.0/16',
     notify: 'default null',
@@ -72,11 +75,20 @@ test('each effective setting has its origin, and no password', () => {
 });
 
 test('no default of 0.6.0 has changed, because its clusters and backups, and all servers, do not store them', () => {
-  const released = `name=regent nodes=3 agents=3 cpus=0.5 notebook=full listen=127.0.0.1:8888 base-url=/ tls=false insecure=false
+  const released = `keep-outputs=on versions-size=1024 timezone=UTC
+    name=regent nodes=3 agents=3 cpus=0.5 notebook=full listen=127.0.0.1:8888 base-url=/ tls=false insecure=false
     egress=none mesos-roles=* network-policy=write heartbeat-ms=auto election-ms=auto etcd-fsync=auto standby=warm
     kernels=leader checkpoints=opt-in on-quorum-loss=auto standbys=0 masters=1 log-level=info inspect=127.0.0.1:0
     allow-control=false backup-interval=1d backup-keep=14 https-port=443 api-port=7443 mesh-port=51871
     mesh-network=10.230.0.0/24 mesos-engine=installed calico-engine=installed calico-encapsulation=none
     cni-config-dir=/etc/cni/net.d cni-plugins-dir=/opt/cni/bin`;
-  assert.partialDeepStrictEqual(valuesOf(readSettings([])), Object.fromEntries(released.split(/\s+/).map((pair) => pair.split('='))));
+  assert.partialDeepStrictEqual(
+    { ...containerDefaults, ...valuesOf(readSettings([])) },
+    Object.fromEntries(released.split(/\s+/).map((pair) => pair.split('='))),
+  );
+});
+
+test('a deploy replaces the containers only for a setting that they read as they start, and only if its value changes', () => {
+  const values = { 'election-ms': 'auto', 'etcd-quota': '64', timezone: 'Asia/Tokyo' };
+  assert.deepEqual(changedProvisionedFlags({ values: {} }, { values }), ['etcd-quota']);
 });

@@ -16,7 +16,7 @@ import { settingsToRestore } from '../../../../src/targets/local/restore/setting
 import { readSavedSettings, savedSpecs, writeSavedSettings } from '../../../../src/targets/local/saved-settings.ts';
 import { smallPool } from '../../../../src/targets/local/settings.ts';
 import { liveFlags } from '../../../../src/targets/servers/deployment.ts';
-import { keptSettings } from '../../../../src/targets/servers/workstation/kept-settings.ts';
+import { keptSettings, stillApplied } from '../../../../src/targets/servers/workstation/kept-settings.ts';
 import { createOutput } from '../../../../src/util/output.ts';
 
 const state = mkdtempSync(join(tmpdir(), 'regent-restored-'));
@@ -108,8 +108,8 @@ test('a start and a restore keep every default, even if this release has another
 test('the stored default of mem gives way on a machine that is too small, but a given value does not', () => {
   const memOn = (machineMib: number, saved: SettingValues = {}) =>
     withFittingMemory(mergeSettings([], {}, { saved, defaults: { mem: '2048' }, running: {} }), machineMib, output.err).settings.mem;
-  assert.deepEqual([memOn(8_000), memOn(4_000, { mem: '2048' }), warnings], [2048, 2048, '']);
-  assert.deepEqual([memOn(4_000), memOn(8_000, { agents: '1' })], [undefined, undefined]);
+  assert.deepEqual([memOn(10_000), memOn(4_000, { mem: '2048' }), warnings], [2048, 2048, '']);
+  assert.deepEqual([memOn(7_000), memOn(10_000, { agents: '1' })], [undefined, undefined]);
   assert.match(warnings, /no room for 3 containers of 2048 MiB/);
 });
 
@@ -140,6 +140,12 @@ test('servers keep every value of scale and apply, unless its key was edited sin
   }
   const open = { egress: 'internet' };
   assert.deepEqual(restoreOnServers(serversBackup(open, { egress: 'none' }), open).applied, { egress: 'none' });
+});
+
+test('a restored value of apply lasts until its key is edited, or until undeploy', () => {
+  const deployment = { values: { mem: '900' }, applied: { mem: '2048', egress: 'internet' } };
+  assert.deepEqual(stillApplied({ state: 'running', deployment }, { mem: '900', egress: 'none' }), { mem: '2048' });
+  assert.deepEqual(stillApplied({ state: 'stopped', deployment }, deployment.values), {});
 });
 
 test('a restore on servers lists the settings that the file lacks, without their passwords', () => {
