@@ -17,8 +17,8 @@ const repository = join(workFolder, 'backups');
 const passwordFile = join(workFolder, 'backup-password');
 const repositoryOptions = ['--repository', repository, '--password-file', passwordFile];
 let savedMemMib: number | undefined;
-/** Each start measures the stalls, and the restore names the others. */
-const readSettings = () => effectiveValues(regent, /^(stall-ms|notebook-dir|logins|oidc-.*|notify)$/);
+/** Each start measures the stalls, another test may take the addresses, and the restore names the others. */
+const readSettings = () => effectiveValues(regent, /^(stall-ms|mesos|pool|inspect|egress-mode|notebook-dir|logins|oidc-.*|notify)$/);
 let originalSettings: object;
 
 export function backupTests(): void {

@@ -27,7 +27,8 @@ process.on('exit', () => receivers[Symbol.dispose]());
 const folderOptions = notebookDirOptions();
 export const notebookFolder = folderOptions[1] ?? assert.fail('the options name no folder');
 export const folderOwner = statSync(notebookFolder).uid;
-export const folderAndLogins = [...folderOptions, ...loginOptions, '--notify', receivers.file];
+/** The upgraded cluster has only the egress proxy, and the restored one opts in to routing. */
+export const folderAndLogins = [...folderOptions, ...loginOptions, '--notify', receivers.file, '--egress-mode', 'routed'];
 
 /** The token of the cluster's first start. */
 let token = '';
