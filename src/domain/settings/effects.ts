@@ -15,7 +15,7 @@ const labels: Readonly<Record<EffectStep, string>> = {
 
 export const describeEffect = ({ effect }: Declared): string => effect.map((step) => labels[step]).join(', ');
 
-/** Whether a service reads the setting as it starts. Only whoever runs that service can change it, so the API cannot. */
+/** Whether a service reads the setting as it starts. It then changes only on that service's host, never through the API. */
 export const needsRestart = ({ effect }: Declared): boolean => effect.includes('daemon') || effect.includes('gateway');
 
 /** Whether a running daemon takes a new value through its API. */
