@@ -37,6 +37,7 @@ export const linuxOnly: Readonly<Record<string, readonly string[]>> = {
   'use /proc, /run or other Linux paths': [
     'adapters/{mesos-containers,store/slow-store}',
     'adapters/backup/input',
+    'targets/backup/settings',
     'cli/{cluster-selection,deployed,down,environment,report}',
     'adapters/store/daemon-lock',
     'support/mutants',
