@@ -21,6 +21,7 @@ const prerequisites = {
   'local/attacks': [],
   'local/settings': [],
   'local/storage': [],
+  'servers/share-test': [],
   'servers/release': [],
   'servers/upgrade': ['servers/release'],
   'servers/commands': [],

@@ -21,6 +21,7 @@ export function addRecoveryCommands(program: Command, act: Act): void {
     .description("rebuild a cluster from a backup; its name and settings default to the backup's")
     .argument('[backup]', 'a backup id, or "latest" (default: the latest, if only one cluster matches)')
     .option('--from <NAME>', 'the cluster whose backup to restore under --name')
+    .option('--skip-share-test', 'for servers: do not test the file system that storage names')
     .option('--share <DIR>', 'for `run`: restore into this mounted, empty share, and start nothing')
     .option('--config-dir <DIR>', 'for `run`: write regent.yaml, the key file and other named files here');
   common(withSettings(restore, 'up'))

@@ -19,6 +19,7 @@ export function addServerCommands(program: Command, act: Act): void {
     .option('--dry-run', 'check the hosts and show the plan')
     .option('--yes', 'do not ask; without a terminal, needed to remove a host')
     .option('--force', 'restart services even while other hosts are unhealthy')
+    .option('--skip-share-test', 'do not test the file system that storage names')
     .option('--timeout <DURATION>', 'how long a step may wait without progress (default: 5m), and for busy kernels (default: 10m)')
     .addHelpText('after', '\nExample:\n  ./regent deploy cluster.yaml')
     .action(movingKernels(act)(async () => (await import('../commands/deploy.ts')).deploy));

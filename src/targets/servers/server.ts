@@ -1,4 +1,5 @@
 /** What the workstation can do with one server. */
+import type { ChildProcessWithoutNullStreams } from 'node:child_process';
 import type { Readable } from 'node:stream';
 import type { Facts } from './facts.ts';
 import type { Deployer } from './host/deployer.ts';
@@ -31,6 +32,8 @@ export interface Server {
   /** Returns the commands and absolute paths among `names` that do not exist on the server. */
   findMissing(names: readonly string[]): Promise<readonly string[]>;
   hasNeighbour(address: string): Promise<boolean>;
+  /** Starts a program as root. `close` disconnects from it. */
+  spawn(command: readonly string[]): ChildProcessWithoutNullStreams;
   /** Holds the cluster's lock until `close`. Returns the serial of the record, or 0 without one. */
   lock(): Promise<number>;
   /** @param items package names, and folders with .deb files */

@@ -63,9 +63,15 @@ export class SshServer implements Server {
     return (await this.#ssh.run(script('find-neighbour', address))).includes('lladdr');
   }
 
+  spawn(command: readonly string[]): ChildProcessWithoutNullStreams {
+    const session = this.#ssh.spawn(command);
+    this.#sessions.push(session);
+    return session;
+  }
+
   async lock(): Promise<number> {
     const owner = `process ${process.pid} on ${hostname()}, since ${new Date().toISOString()}`;
-    const session = this.#open(script('lock', `${this.#paths.run}.lock`, this.#paths.record, owner));
+    const session = this.spawn(script('lock', `${this.#paths.run}.lock`, this.#paths.record, owner));
     const heartbeat = setInterval(() => session.stdin.write('\n'), heartbeatMs).unref();
     const exit = exitOf(session).finally(() => {
       clearInterval(heartbeat);
@@ -89,7 +95,7 @@ export class SshServer implements Server {
 
   async upload({ path, assembly }: Artifact, { stream, finished }: Archive): Promise<void> {
     const at = (artifact: string): string => join(this.#paths.install, artifact);
-    const session = this.#open(script('artifact', 'receive', at(path)));
+    const session = this.spawn(script('artifact', 'receive', at(path)));
     session.stdout.resume();
     const transfer = [finished, pipeline(stream, session.stdin)];
     await Promise.all([this.#succeeded(session), Promise.allSettled(transfer)]);
@@ -100,7 +106,7 @@ export class SshServer implements Server {
   }
 
   download({ path }: Artifact): Archive {
-    const session = this.#open(script('artifact', 'send', join(this.#paths.install, path)));
+    const session = this.spawn(script('artifact', 'send', join(this.#paths.install, path)));
     return { stream: Readable.from(afterNul(session.stdout)), finished: this.#succeeded(session) };
   }
 
@@ -108,7 +114,7 @@ export class SshServer implements Server {
     if (this.#deployer === undefined) {
       const copy = join(this.#paths.install, 'versions', this.#version);
       const node = ['env', `NODE_COMPILE_CACHE=${copy}/.cache/compile`, `${copy}/node_modules/.bin/node`];
-      const session = this.#open([...node, `${copy}/src/targets/servers/host/main.ts`, JSON.stringify(this.#paths)]);
+      const session = this.spawn([...node, `${copy}/src/targets/servers/host/main.ts`, JSON.stringify(this.#paths)]);
       const failure = exitOf(session).then(({ stderr }) => this.#lost(stderr.trim().slice(-1_500)));
       this.#deployer = callsOver(this.label, session.stdout, session.stdin, failure);
     }
@@ -135,12 +141,6 @@ export class SshServer implements Server {
     return new RegentError('REGENT_HOST_LOST', `${this.label}: the SSH session ended${reason && `: ${reason}`}`, {
       next: 'Repeat the command to resume.',
     });
-  }
-
-  #open(command: readonly string[]): ChildProcessWithoutNullStreams {
-    const session = this.#ssh.spawn(command);
-    this.#sessions.push(session);
-    return session;
   }
 
   async #succeeded(session: ChildProcessWithoutNullStreams): Promise<void> {

@@ -7,7 +7,8 @@
 #   machine.sh unpack FOLDER ARCHIVE [SCRIPT ARGUMENT…]
 #                                  fills FOLDER/root and runs the script in it
 #   machine.sh boot FOLDER         boots FOLDER/root and prints nspawn's process id. A line on stdin cuts the power. End of input also
-#                                  deletes FOLDER, so a test process that dies leaves nothing behind.
+#                                  deletes FOLDER, so a test process that dies leaves nothing behind. The file FOLDER/bind may name
+#                                  a bind mount, as SOURCE:TARGET.
 #   machine.sh enter PID COMMAND…  runs a command in the namespaces and cgroups of the host whose init is PID
 set -euo pipefail
 
@@ -47,7 +48,8 @@ unpack() {
 }
 
 start_nspawn() {
-  local parent file
+  local parent file binds=(--bind=/dev/fuse)
+  [ ! -e "$folder/bind" ] || binds+=("--bind=$(<"$folder/bind")")
   for parent in "${parents[@]}"; do
     mkdir -p "$parent/$name"
     # A version 1 cpuset accepts no process until these are set.
@@ -66,7 +68,7 @@ start_nspawn() {
   if [ -n "${REGENT_TEST_MESOS:-}" ] && [ -d /sys/fs/cgroup/unified ]; then export SYSTEMD_NSPAWN_UNIFIED_HIERARCHY=0; fi
   with_root "$folder" sh -c 'mount -t tmpfs tmpfs /run && exec "$@"' sh \
     systemd-nspawn --boot --directory="$folder/root" --machine="$name" --register=no --keep-unit --private-network \
-    --capability=all --bind=/dev/fuse --console=read-only --link-journal=no --resolv-conf=off --timezone=off
+    --capability=all "${binds[@]}" --console=read-only --link-journal=no --resolv-conf=off --timezone=off
 }
 
 boot() {

@@ -4,7 +4,7 @@
  */
 import { spawn, type ChildProcessByStdio } from 'node:child_process';
 import { once } from 'node:events';
-import { copyFileSync, existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync } from 'node:fs';
+import { copyFileSync, existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import type { Socket } from 'node:net';
 import { join, resolve } from 'node:path';
@@ -15,6 +15,7 @@ import { until, within } from '../../support/deadline.ts';
 import { baseArchive, type DebianRelease } from './base.ts';
 
 export const thisCheckout: string = resolve(import.meta.dirname, '../../..');
+export const sharedFolder = '/mnt/site/share';
 const machine = join(import.meta.dirname, 'machine.sh');
 const typicalHost = readFileSync(join(import.meta.dirname, 'typical-host.sh'), 'utf8');
 const slow = { timeoutMs: 600_000 };
@@ -37,6 +38,8 @@ export interface HostOptions {
   readonly hasOwnDisk?: boolean;
   /** Omits the settings of typical-host.sh, under which earlier releases do not start. */
   readonly runsEarlierReleases?: boolean;
+  /** A folder of this machine, to mount at `sharedFolder`. */
+  readonly shared?: string;
   /** A shell script and its arguments, to run in the host's root before the first boot. */
   readonly setup?: readonly string[];
   /** Called early in each boot with the process id of the host's init. */
@@ -65,6 +68,7 @@ export class TestHost {
       await command(machine, ['with-root', host.#folder, machine, 'unpack', host.#folder, base, ...(options.setup ?? [])], slow);
       if (options.runsEarlierReleases !== true)
         await command(machine, ['with-root', host.#folder, 'chroot', join(host.#folder, 'root'), 'sh'], { input: typicalHost });
+      if (options.shared !== undefined) writeFileSync(join(host.#folder, 'bind'), `${options.shared}:${sharedFolder}`);
       await host.boot();
       return host;
     } catch (error) {

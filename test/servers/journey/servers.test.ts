@@ -8,6 +8,7 @@ import { checkDataFolders, checkDataIsKept } from '../hosts/data-checks.ts';
 import { checkUpgrade, deployRelease } from '../hosts/deployed-upgrade.ts';
 import { checkPowerCut, checkUndeploy, readConfiguration } from '../hosts/lifecycle-checks.ts';
 import { checkOperatorCommands } from '../hosts/operator-checks.ts';
+import { checkNewShareIsTested } from '../hosts/own-storage-checks.ts';
 import { lastRelease } from '../hosts/releases.ts';
 import { checkSecurity } from '../hosts/security-checks.ts';
 import { DeployedCluster } from '../hosts/site/deployed-cluster.ts';
@@ -39,6 +40,10 @@ describe("the servers' journey", () => {
     bare = await readConfiguration(cluster.site);
   });
   after(() => cleanup.disposeAsync());
+
+  step('servers/share-test', () => {
+    test('doctor passes a folder that all hosts share, and deploy refuses one that they do not', () => checkNewShareIsTested(cluster));
+  });
 
   step('servers/release', () => {
     test(`${lastRelease.version} takes bare servers to a URL at which a cell runs`, async () => {

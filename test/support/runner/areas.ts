@@ -33,7 +33,7 @@ export const areas = {
   storage: {
     commands: [],
     paths: /storage|share|brick|heal\b|gluster|name-cache|volfile|client_watch|relayed-client/,
-    cases: [smoke('C1 to C9 hold'), 'servers/power-cut', 'servers/stale-reads'],
+    cases: [smoke('C1 to C9 hold'), 'servers/share-test', 'servers/power-cut', 'servers/stale-reads'],
   },
   inspector: {
     commands: ['inspect', 'history'],

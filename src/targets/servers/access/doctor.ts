@@ -15,18 +15,19 @@ import { checkSso } from '../../../provision/checks/sso.ts';
 import type { Settings } from '../../../domain/settings.ts';
 
 export async function examineDeployment(selection: DeployedSelection, { config }: Options, output: Output): Promise<readonly Finding[]> {
+  let share: readonly Finding[] = [];
   const preflight = await runChecks({
     preflight: () =>
       typeof config === 'string' && selection.ssh !== null
-        ? runPreflight(config, output)
-        : skipped('clocks, ports and packages are not checked', 'Run this on a workstation, with --config FILE.'),
+        ? runPreflight(config, output, (findings) => (share = findings))
+        : skipped('clocks, ports, packages and a provided share are not checked', 'Run this on a workstation, with --config FILE.'),
     sso: () => (typeof config === 'string' && selection.ssh !== null ? checkProvider(readClusterFile(config).settings) : null),
   });
   const running = await examineHosts(selection).catch((cause: unknown): readonly Finding[] => {
     const isExplained = preflight[0]?.status === 'error' || (preflight[0]?.status === 'ok' && hasCode(cause, 'REGENT_NOT_UP'));
     return isExplained ? [] : [{ id: 'hosts', ...failure(cause) }];
   });
-  return [...preflight, ...running];
+  return [...preflight, ...share, ...running];
 }
 
 function checkProvider(settings: Settings): Promise<Result | null> {
@@ -36,13 +37,13 @@ function checkProvider(settings: Settings): Promise<Result | null> {
   return checkSso(settings, `${origin}${baseUrl}lab`);
 }
 
-async function runPreflight(config: string, output: Output): Promise<Result> {
+async function runPreflight(config: string, output: Output, onShare: (findings: readonly Finding[]) => void): Promise<Result> {
   let isApplied = false;
   const approve = (_: unknown, steps: readonly string[]): boolean => {
     isApplied = steps.length === 0;
     return false;
   };
-  await converge(readClusterFile(config), {}, { ...output, quiet: true, redraw: false }, { approve });
+  await converge(readClusterFile(config), {}, { ...output, quiet: true, redraw: false }, { approve, onShare });
   return ok(isApplied ? 'the hosts match the file' : 'passed; `./regent deploy FILE --dry-run` shows the pending changes');
 }
 

@@ -27,7 +27,7 @@ export const clientOptions = ({ shareCache }: Pick<Deployment, 'shareCache'>): r
   `--volfile-id=/${volume}`,
 ];
 
-const siteShare = ({ values }: Deployment): string => join(values['storage'] ?? '', 'share');
+export const siteShare = ({ values }: Pick<Deployment, 'values'>): string => join(values['storage'] ?? '', 'share');
 const isMounted = (path: string): boolean => readFileSync('/proc/self/mountinfo', 'utf8').includes(` ${path} `);
 
 function mountProblem(placement: Placement): string | null {

@@ -6,6 +6,8 @@ import { parts } from '../parts.ts';
 import { hostPaths } from '../paths.ts';
 import { describePlan } from '../plan/describe.ts';
 import { makePlan, requireUsableServers, type Plan } from '../plan/plan.ts';
+import { examineShare, requireSuitableShare } from '../plan/share-checks.ts';
+import type { Finding } from '../../../provision/checks/result.ts';
 import { requireSameRestore, type BackupSource } from '../plan/target.ts';
 import { runDeployment } from '../run-deployment.ts';
 import type { Environment, Session } from '../steps/session.ts';
@@ -26,6 +28,8 @@ import type { KeptSettings } from './kept-settings.ts';
 interface Request {
   /** Shows the plan. False leaves the hosts unchanged. */
   readonly approve: (plan: Plan, steps: readonly string[]) => boolean | Promise<boolean>;
+  /** Receives the findings about the share. By default, warnings are printed, and an error stops the command. */
+  readonly onShare?: (findings: readonly Finding[]) => void;
   readonly prefersLocalImage?: boolean;
   /** `files` stand in for named files that this workstation lacks. */
   readonly backup?: BackupSource & KeptSettings & { readonly keyFile: string; readonly files: Secrets };
@@ -47,6 +51,7 @@ export function converge(file: ClusterFile, options: Options, output: Output, re
   const progress = new Progress(output);
   const waitTimeoutMs = startCountdown({ timeout: '5m', ...options }).timeoutMs;
   const warn = (message: string): void => output.err(`regent: warning: ${message}\n`);
+  const { onShare = (findings): void => requireSuitableShare(findings, warn) } = request;
   const environment: Environment = {
     parts,
     paths: hostPaths(file.settings.name),
@@ -71,7 +76,9 @@ export function converge(file: ClusterFile, options: Options, output: Output, re
         const known = { record, onHosts, secrets: { ...backup?.files, ...fleet.secrets }, restored: backup };
         const target = await resolveTarget({ ...known, file, prefersLocalImage, warn, onDetail: environment.onDetail });
         const secrets = { ...target.secrets, ...(backup && { 'key-file': backup.keyFile }) };
-        return makePlan(fleet, { ...target, secrets }, parts, environment.paths);
+        const plan = await makePlan(fleet, { ...target, secrets }, parts, environment.paths);
+        onShare(await examineShare(plan, options['skipShareTest'] === true));
+        return plan;
       },
       async approve(plan) {
         steps = await describePlan(plan);

@@ -19,6 +19,8 @@ import { trial } from '../../../unit/targets/local/trial.ts';
 export interface Volume {
   /** The share of each agent. */
   readonly shares: readonly string[];
+  /** The options of `nsenter` for its namespaces. */
+  readonly enter: readonly string[];
   /** A script that kills the client. */
   readonly killClient: string;
   /** The folder of a brick. */
@@ -87,6 +89,7 @@ export async function createVolume(cleanup: AsyncDisposableStack, shareCache: Sh
   };
   return {
     shares,
+    enter,
     brick: (brick) => `${root}/brick${brick}`,
     run,
     sh,

@@ -1,5 +1,5 @@
-/** Servers that share only a network, and a workstation that logs in to them as a sudo user. */
-import { readFileSync } from 'node:fs';
+/** Servers that share only a network and one folder, and a workstation that logs in to them as a sudo user. */
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { shareCpu, TestHost, type HostOptions } from '../test-host.ts';
 import { Network, routerAddress, siteAddress } from './network.ts';
@@ -24,6 +24,7 @@ export class Site {
   readonly workstation: Workstation;
   readonly #options: ServerOptions;
   readonly #servers = new Map<number, Server>();
+  readonly #shared = mkdtempSync('/var/tmp/test-site-share-');
 
   private constructor(network: Network, workstation: Workstation, options: ServerOptions) {
     this.network = network;
@@ -72,6 +73,7 @@ export class Site {
       ...this.#options,
       ...options,
       hasOwnDisk: true,
+      shared: this.#shared,
       setup: [join(import.meta.dirname, 'server.sh'), name, address, routerAddress, sshUser, this.workstation.publicKey],
       connect: (pid) => this.network.plug(name, octet, pid),
     });
@@ -97,5 +99,6 @@ export class Site {
     await Promise.all(this.servers.map(({ host }) => host.destroy()));
     await this.workstation.destroy();
     await this.network.destroy();
+    rmSync(this.#shared, { recursive: true, force: true });
   }
 }

@@ -106,6 +106,7 @@ export class SimulatedServer {
       survey: () => reach(() => this.facts),
       findMissing: (names) => reach(() => names.filter((name) => !this.commands.has(name))),
       hasNeighbour: (address) => reach(() => this.#world.neighbours.includes(address)),
+      spawn: () => assert.fail('a simulated server runs no programs'),
       lock: () => reach(() => this.facts.record?.serial ?? 0).finally(() => (isLocked = true)),
       installPackages: (names) => reach(() => names.forEach((name) => this.commands.add(name)), 'install'),
       upload: ({ path }) => reach(() => void this.artifacts.add(path), `upload ${path}`),

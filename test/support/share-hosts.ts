@@ -1,0 +1,12 @@
+/** Hosts for the share test, each of which is a mount namespace on this machine. */
+import { spawn } from 'node:child_process';
+import type { ShareHost } from '../../src/targets/servers/share-test/probe.ts';
+
+/** @param enter the options of `nsenter` for the namespaces that have the folders */
+export function hostsWith(share: string, folders: readonly string[], enter: readonly string[] = []): readonly ShareHost[] {
+  const bind = ['unshare', '--mount', 'sh', '-ec', '[ "$1" = "$0" ] || mount --no-mtab --bind "$1" "$0"; shift; exec "$@"', share];
+  return folders.map((folder, position) => ({
+    label: `host${position + 1}`,
+    spawn: (argv) => spawn('nsenter', [...enter, ...bind, folder, ...argv]),
+  }));
+}
