@@ -54,11 +54,11 @@ describe('the share test', { skip: missingPrivilege() === null ? skipUnless(hasB
 
   test('finds each property that one caching client breaks', async () => {
     const caching = await client('-o', 'kernel_cache,attr_timeout=600,entry_timeout=600,negative_timeout=600');
-    assert.deepEqual((await problemsOf(disk, caching, disk)).slice(-4), [
+    assert.deepEqual(await problemsOf(disk, caching, disk), [
       'locks do not exclude each other (host2: got an fcntl lock that host1 held)',
       'a counter under a lock loses updates (host2: counted 3 of 4 updates, in turns with host1)',
       'a new file is not seen at once (host2: cannot read a file that host1 created)',
-      'a rename is not seen at once (host2: still sees a file that host1 replaced)',
+      'a rename is not seen at once (host2: missed a rename by host1)',
     ]);
   });
 

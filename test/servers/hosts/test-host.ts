@@ -15,7 +15,7 @@ import { until, within } from '../../support/deadline.ts';
 import { baseArchive, type DebianRelease } from './base.ts';
 
 export const thisCheckout: string = resolve(import.meta.dirname, '../../..');
-export const sharedFolder = '/mnt/site/share';
+export const sharedFolder = '/srv/site/share';
 const machine = join(import.meta.dirname, 'machine.sh');
 const typicalHost = readFileSync(join(import.meta.dirname, 'typical-host.sh'), 'utf8');
 const slow = { timeoutMs: 600_000 };

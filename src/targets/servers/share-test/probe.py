@@ -89,9 +89,9 @@ class Probe:
             os.mkdir("work", dir_fd=top)
             self._removal.callback(remove_work, top)
 
-    def sees(self, name: str) -> bool:
+    def sees(self, path: str) -> bool:
         with suppress(FileNotFoundError):
-            return stat.S_ISDIR(os.lstat(name).st_mode)
+            return bool(os.lstat(path))
         return False
 
     def join(self, name: str, own: str, uid: int) -> None:
@@ -186,13 +186,12 @@ class Probe:
     def add(self, path: str, text: str) -> None:
         write(path, text)
 
-    def replace(self, path: str, text: str) -> None:
+    def replace(self, staged: str, path: str) -> None:
         """Saves as Jupyter does. The old file lives on under another name, so a client that has cached it gets no error."""
-        write(f"{path}.staged", text)
         # The operations' check reports missing hard links.
         with suppress(OSError):
             os.link(path, f"{path}.previous")
-        os.replace(f"{path}.staged", path)
+        os.replace(staged, path)
 
     def release(self) -> None:
         while self._descriptors:

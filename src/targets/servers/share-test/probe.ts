@@ -17,7 +17,7 @@ export interface ShareHost {
 interface Operations {
   enter(share: string): { readonly type: string; readonly isMountPoint: boolean };
   create(name: string): null;
-  sees(name: string): boolean;
+  sees(path: string): boolean;
   join(name: string, own: string, uid: number): null;
   operate(own: string): null;
   lock(folder: string, kind: 'fcntl' | 'flock'): boolean;
@@ -26,7 +26,7 @@ interface Operations {
   read(path: string): string | null;
   names(folder: string): readonly string[];
   add(path: string, text: string): null;
-  replace(path: string, text: string): null;
+  replace(staged: string, path: string): null;
   release(): null;
   remove(): null;
 }

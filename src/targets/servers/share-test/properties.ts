@@ -85,11 +85,17 @@ async function checkNewFile(trial: Trial): Promise<void> {
 }
 
 async function checkRename(trial: Trial): Promise<void> {
-  await onEach(trial, (probe, writer) => probe.call('read', `${writer.folder}/saved`));
-  await onEach(trial, (probe) => probe.call('replace', `${probe.folder}/saved`, 'replaced'));
+  const isRenamed = async (probe: Probe, { folder }: Probe): Promise<boolean> => {
+    const hasOldName = await probe.call('sees', `${folder}/staged`);
+    return (await probe.call('read', `${folder}/saved`)) === 'replaced' && !hasOldName;
+  };
+  await onEach(trial, (probe) => probe.call('add', `${probe.folder}/staged`, 'replaced'));
+  // This fills the readers' caches.
+  await onEach(trial, isRenamed);
+  await onEach(trial, (probe) => probe.call('replace', `${probe.folder}/staged`, `${probe.folder}/saved`));
   await onEach(trial, async (probe, writer) => {
-    if ((await probe.call('read', `${writer.folder}/saved`)) !== 'replaced')
-      throw new Violation([probe, writer], `still sees a file that ${writer.label} replaced`);
+    if (!(await isRenamed(probe, writer)))
+      throw new Violation([probe, writer], `missed a rename by ${writer.label}`);
   });
 }
 
