@@ -76,7 +76,9 @@ def delete_permanently(path: str) -> None:
             # A new name needs space, and overlayfs cannot rename every folder.
             if error.errno not in (errno.ENOSPC, errno.EDQUOT, errno.EXDEV):
                 raise
-            return remove_tree(path)
+            remove_tree(path)
+            # Reports a folder that open files keep on NFS.
+            return os.rmdir(path) if os.path.lexists(path) else None
         remove_tree(staged)
 
 

@@ -3,6 +3,7 @@
 import ctypes
 import errno
 import os
+import re
 import shutil
 import stat
 from collections.abc import Callable, Generator, Iterator
@@ -12,6 +13,7 @@ from .access import Access, grant
 
 _AT_FDCWD = -100
 _RENAME_NOREPLACE = 1
+_NFS_PLACEHOLDER = re.compile(r"\.nfs[0-9a-f]{24}")
 _libc = ctypes.CDLL(None, use_errno=True)
 
 
@@ -103,15 +105,37 @@ def remove_if_present(path: str) -> None:
         remove_tree(path)
 
 
+def is_placeholder(path: str) -> bool:
+    """Whether this is the name under which an NFS client keeps a deleted file until its last descriptor is closed."""
+    return _NFS_PLACEHOLDER.fullmatch(os.path.basename(path)) is not None
+
+
 def remove_tree(top: str) -> None:
+    """On NFS, the placeholders of open files remain, and so do their folders."""
+    try:
+        _remove_unlocking(top)
+    except OSError as error:
+        if error.errno not in (errno.EBUSY, errno.ENOTEMPTY) or not any(is_placeholder(path) for path, _ in walk(top)):
+            raise
+        _unlock_all(top)
+        shutil.rmtree(top, ignore_errors=True)
+        if not all(is_placeholder(path) or stat.S_ISDIR(status.st_mode) for path, status in walk(top)):
+            raise
+
+
+def _remove_unlocking(top: str) -> None:
     if not stat.S_ISDIR(os.lstat(top).st_mode):
         return os.unlink(top)
     try:
         shutil.rmtree(top)
     except PermissionError:
-        for path, status in walk(top):
-            unlock(path, status)
+        _unlock_all(top)
         shutil.rmtree(top)
+
+
+def _unlock_all(top: str) -> None:
+    for path, status in walk(top):
+        unlock(path, status)
 
 
 @contextmanager

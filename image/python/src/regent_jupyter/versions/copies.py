@@ -19,6 +19,7 @@ from itertools import chain
 from typing import IO, NamedTuple
 
 from regent_jupyter.contents.stream import Content, pieces_of, write_pieces
+from regent_jupyter.contents.trees import is_placeholder
 
 from .files import BLOCK_BYTES, is_full
 
@@ -89,7 +90,11 @@ class Copies:
                 logs = []
             if self._log and self._log.name not in logs:
                 self._close()
-            return [log for log in logs if not self._log or log != self._log.name]
+            # This succeeds only if the file is no longer open here, as after the crash of another host.
+            for placeholder in filter(is_placeholder, logs):
+                with suppress(OSError):
+                    os.unlink(placeholder)
+            return [log for log in logs if not is_placeholder(log) and (not self._log or log != self._log.name)]
 
     def forget_log(self) -> None:
         """Closes the open log and forgets the latest copies, because the store may have been removed, or its mount may have died."""
