@@ -5,6 +5,7 @@ import { mkdirSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, test } from 'node:test';
+import { requireEmptyShare } from '../../src/adapters/backup/restore-share.ts';
 import { missingPrivilege } from '../../src/provision/needs/privileges.ts';
 import type { ShareHost } from '../../src/targets/servers/share-test/probe.ts';
 import { testShare } from '../../src/targets/servers/share-test/run.ts';
@@ -63,10 +64,10 @@ describe('the share test', { skip: missingPrivilege() === null ? skipUnless(hasB
   });
 
   for (const [option, expected] of Object.entries({
-    '-r': /own files \(host2: .*Read-only file system/,
-    '--force-user=65534': /own files \(host2: cannot create a folder that belongs to root/,
-    '--chown-ignore': /own files \(host2: cannot give a folder to uid 1000/,
-    '--no-allow-other': /own files \(host2: cannot write a file as uid 1000: Permission denied/,
+    '-r': /the notebooks \(host2: .*Read-only file system/,
+    '--force-user=65534': /the notebooks \(host2: cannot create a folder that belongs to root/,
+    '--chown-ignore': /the notebooks \(host2: cannot give a folder to uid 1000/,
+    '--no-allow-other': /the notebooks \(host2: cannot write a file as uid 1000: Permission denied/,
     '--chmod-ignore': /a file operation fails \(host2: cannot set the mode of a file/,
     '--rename-deny': /a file operation fails \(host2: cannot rename an open file/,
   }))
@@ -86,6 +87,14 @@ describe('the share test', { skip: missingPrivilege() === null ? skipUnless(hasB
     const [problem] = await testShare([first, lost], share, 120_000);
     assert.equal(problem?.message, 'the test did not finish (host2: the connection closed)');
     await until('only the notebooks remain', () => readdirSync(disk).join() === 'notebooks');
+  });
+
+  test('leaves nothing that stops a restore if the first host crashes', async () => {
+    const [first = assert.fail(), second = assert.fail()] = hostsWith(share, [disk, disk]);
+    const script = 'exec "$@" < <(sed -u /postdate/Q; kill -KILL $$)';
+    await testShare([{ ...first, spawn: (argv) => first.spawn(['bash', '--norc', '-c', script, 'bash', ...argv]) }, second], share, 120_000);
+    assert.equal(readdirSync(disk).length, 2);
+    assert.doesNotThrow(() => requireEmptyShare(disk, 'backup'));
   });
 
   test('asks for Python on a host without it', async () => {

@@ -16,6 +16,8 @@ import { RegentError, UsageError } from '../../domain/errors.ts';
 const run = promisify(execFile);
 const ownFolder = '.regent';
 export const notebooksMember = './notebooks';
+/** Starts the name of the share test's folder, which a host's crash can leave behind. backup/archive.py skips it. */
+export const shareTestPrefix = '.regent-probe-';
 /** The staging folder of a restore. backup/archive.py refuses to back up the share while it exists. */
 const stagingOf = (share: string): string => join(share, ownFolder, 'restore');
 
@@ -26,7 +28,8 @@ export function requireEmptyShare(share: string, backupId: string): void {
   const own = lstatSync(join(share, ownFolder), { throwIfNoEntry: false });
   if (own !== undefined && !(own.isDirectory() && own.uid === process.getuid?.())) throw occupied(join(share, ownFolder));
   if (existsSync(join(stagingOf(share), backupId))) return;
-  for (const name of [...entriesOf(share), Buffer.from(`${ownFolder}/snapshots`)]) requireVacant(inside(share, name));
+  const entries = entriesOf(share).filter((name) => !name.toString().startsWith(shareTestPrefix));
+  for (const name of [...entries, Buffer.from(`${ownFolder}/snapshots`)]) requireVacant(inside(share, name));
 }
 
 /**

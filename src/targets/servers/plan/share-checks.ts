@@ -28,8 +28,9 @@ export async function examineShare({ fleet, target: { deployment } }: Plan, skip
 export function requireSuitableShare(findings: readonly Finding[], warn: (message: string) => void): void {
   for (const finding of findings) if (finding.status === 'warning') warn(`${finding.message}. ${finding.fix}`);
   const errors = findings.flatMap((finding) => (finding.status === 'error' ? finding : []));
+  const verdict = errors[0]?.id === 'share-unfinished' ? 'could not be tested' : 'failed its test';
   if (errors.length > 0)
-    throw new MachineError(`the share failed its test:${listProblems(errors)}`, {
+    throw new MachineError(`the share ${verdict}:${listProblems(errors)}`, {
       next: 'No host was changed. To use this share anyway, at the risk of losing data, add --skip-share-test.',
     });
 }

@@ -19,8 +19,6 @@ from collections.abc import Callable, Generator
 from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
 
-# Ends a probe that a hung mount has blocked, long after the workstation has given up.
-LIFETIME_S = 300
 LOCKS = {"fcntl": fcntl.lockf, "flock": fcntl.flock}
 FOLDER = os.O_RDONLY | os.O_DIRECTORY | os.O_NOFOLLOW
 COUNTER_BYTES = 4096
@@ -207,7 +205,7 @@ class Probe:
 
 
 def main() -> None:
-    signal.alarm(LIFETIME_S)
+    # The folder must be deleted even if a hung mount returns after the workstation has gone.
     signal.signal(signal.SIGHUP, signal.SIG_IGN)
     os.umask(0o022)
     probe = Probe()

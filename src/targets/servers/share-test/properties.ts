@@ -105,7 +105,7 @@ async function checkRemoval(trial: Trial): Promise<void> {
 }
 
 const mount = { id: 'mount', failure: 'the hosts do not share one file system', isEssential: true } as const;
-const ownership = { id: 'ownership', failure: "root and the containers' user cannot both own files", isEssential: true } as const;
+const ownership = { id: 'ownership', failure: "root cannot own etcd's snapshots, or uid 1000 the notebooks", isEssential: true } as const;
 const operations = { id: 'operations', failure: 'a file operation fails' } as const;
 
 /** In the order in which they are checked. */

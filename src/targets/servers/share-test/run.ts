@@ -1,6 +1,7 @@
 /** Tests a shared file system from all hosts. */
 import { randomUUID } from 'node:crypto';
 import { setMaxListeners } from 'node:events';
+import { shareTestPrefix } from '../../../adapters/backup/restore-share.ts';
 import { MachineError } from '../../../domain/errors.ts';
 import type { Problem } from '../../../provision/checks/result.ts';
 import { cureFor } from './cures.ts';
@@ -22,8 +23,7 @@ export async function testShare(hosts: readonly ShareHost[], share: string, time
   setMaxListeners(hosts.length, deadline);
   using running = new DisposableStack();
   const probes = hosts.map((host, position) => running.use(new Probe(host, String(position), deadline)));
-  // backup/archive.py skips this name.
-  const trial = { share, name: `.regent-probe-${randomUUID()}`, probes };
+  const trial = { share, name: `${shareTestPrefix}${randomUUID()}`, probes };
   const problems: ShareProblem[] = [];
   for (const { id, failure, isEssential = false, check } of properties) {
     try {
@@ -33,7 +33,8 @@ export async function testShare(hosts: readonly ShareHost[], share: string, time
       if (!(error instanceof Violation))
         return [...problems, { property: 'unfinished', message: `the test did not finish (${error.message})`, fix: error.next ?? '' }];
       const types = error.probes.map(({ type }) => type);
-      problems.push({ property: id, message: `${failure} (${error.message})`, fix: cureFor(id, types) });
+      const rest = isEssential ? ' The rest of the test can run only after that.' : '';
+      problems.push({ property: id, message: `${failure} (${error.message})`, fix: cureFor(id, types) + rest });
       if (isEssential) break;
     }
   }

@@ -19,7 +19,7 @@ async function warningsOf(values: object, record: object | null, skipsTest = fal
 test('a failed share test stops a new or unfinished deployment, unless it is skipped', async () => {
   for (const record of [null, { state: 'starting', settled: null }]) {
     const refusal = await warningsOf({ storage }, record).catch(describeError);
-    assert.match(refusal, /the share failed its test:\s+\/srv\/site\/share: the test did not finish.*--skip-share-test/s);
+    assert.match(refusal, /the share could not be tested:\s+\/srv\/site\/share: the test did not finish.*--skip-share-test/s);
     assert.equal(await warningsOf({ storage }, record, true), '');
   }
 });
