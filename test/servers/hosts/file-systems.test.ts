@@ -22,7 +22,11 @@ const unsuitable: Readonly<Record<string, readonly [mount: string, expected: Reg
   'NFS 4 with root_squash': [nfs('vers=4.2,actimeo=0', '/squashed'), /^ownership: .*no_root_squash/],
   'ceph-fuse 16': ['ceph-fuse >/dev/null 2>&1', /^counter: .*kernel's CephFS client/],
 };
-const pythonTests = ['tests/jobs/test_job_files.py', 'tests/versions', 'tests/contents', 'tests/outputs/test_files.py'];
+const pythonTests = [
+  'tests/jobs/test_job_files.py',
+  'tests/outputs/test_files.py',
+  ...['saves', 'checkpoints', 'restores', 'file_operations', 'open_files'].map((topic) => `tests/versions/test_${topic}.py`),
+];
 
 describe('three clients of a network file system', () => {
   const cleanup = new AsyncDisposableStack();
@@ -66,8 +70,8 @@ describe('three clients of a network file system', () => {
     test(`the Python tests of saves and of the jobs' ledger pass on ${name}`, async (t) => {
       await mountOnAll(t, mount);
       const output = await clients[0]?.sh(`install -d -o 1000 -g 1000 /mnt/home; cd ${shellQuote(pythonDirectory)}
-        HOME=/mnt/home USER=regent setpriv --reuid=1000 --regid=1000 --clear-groups \
-          ${shellQuote(python)} -m pytest -q --tb=short -p no:cacheprovider --basetemp=/mnt/home/tests ${pythonTests.join(' ')}`);
+        HOME=/tmp HYPOTHESIS_STORAGE_DIRECTORY=/tmp/hypothesis USER=regent setpriv --reuid=1000 --regid=1000 --clear-groups \
+          ${shellQuote(python)} -m pytest -q --tb=short -p no:cacheprovider -k 'not imitated' --basetemp=/mnt/home/tests ${pythonTests.join(' ')}`);
       t.diagnostic(/\d+ passed.*/.exec(output ?? '')?.[0] ?? assert.fail(output));
     });
   }

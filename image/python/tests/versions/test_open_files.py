@@ -10,7 +10,7 @@ from support.share import sh
 from support.versions import STORE, set_limit
 
 
-@pytest.fixture(params=["native", "like NFS"])
+@pytest.fixture(params=["native", "imitated"])
 def hold(request, monkeypatch):
     """Keeps files open until the test ends. test/servers/hosts/file-systems.test.ts runs the native case on a real NFS client."""
     held, unlink = set(), os.unlink
@@ -28,7 +28,7 @@ def hold(request, monkeypatch):
             held.add(os.fstat(descriptor).st_ino)
         assert held
 
-    if request.param == "like NFS":
+    if request.param == "imitated":
         monkeypatch.setattr(os, "unlink", unlink_like_nfs)
     with ExitStack() as files:
         yield open_all
