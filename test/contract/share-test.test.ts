@@ -92,7 +92,11 @@ describe('the share test', { skip: missingPrivilege() === null ? skipUnless(hasB
   test('leaves nothing that stops a restore if the first host crashes', async () => {
     const [first = assert.fail(), second = assert.fail()] = hostsWith(share, [disk, disk]);
     const script = 'exec "$@" < <(sed -u /postdate/Q; kill -KILL $$)';
-    await testShare([{ ...first, spawn: (argv) => first.spawn(['bash', '--norc', '-c', script, 'bash', ...argv]) }, second], share, 120_000);
+    await testShare(
+      [{ ...first, spawn: (argv) => first.spawn(['bash', '--norc', '-c', script, 'bash', ...argv]) }, second],
+      share,
+      120_000,
+    );
     assert.equal(readdirSync(disk).length, 2);
     assert.doesNotThrow(() => requireEmptyShare(disk, 'backup'));
   });

@@ -37,7 +37,8 @@ const everyFile = /./;
 /** The decision logic and the formats. Most of the other unit tests start programs or wait for real timers. */
 const fastUnitTests = /^test\/unit\/(actors|adapters\/store|api|daemon|domain|gateway|machines|protocols\/(?!cni))/;
 /** What the journeys cannot show: that the simulator and the stand-ins match the real programs, and the gateway's and store's edge cases. */
-const contractsInCi = /^test\/contract\/((ports|store|gateway|backup)\/|(api|mesos|mesos-client|cni|calico-datastore|notifications|share-test)\.test)/;
+const contractsInCi =
+  /^test\/contract\/((ports|store|gateway|backup)\/|(api|mesos|mesos-client|cni|calico-datastore|notifications|share-test)\.test)/;
 /** The notebook features that guard the user's files. */
 const featuresInCi = /^test\/jupyter\/features\/(versions|versions-store|share-lookups)\.test/;
 /** These tests spend half of their time waiting for timers and other programs. */

@@ -11,5 +11,7 @@ export function requireNone(problems: readonly Problem[]): void {
 
 /** Starts an indented line for each problem. Consecutive problems with the same fix show it once. */
 export function listProblems(problems: readonly Problem[]): string {
-  return problems.map(({ message, fix }, position) => `\n  ${message}${problems[position + 1]?.fix === fix ? '' : `\n    ${fix}`}`).join('');
+  return problems
+    .map(({ message, fix }, position) => `\n  ${message}${problems[position + 1]?.fix === fix ? '' : `\n    ${fix}`}`)
+    .join('');
 }

@@ -8,7 +8,7 @@ const nfsLocks = 'Mount it with vers=4.2, and without nolock or local_lock.';
 const nfsNames = 'Mount it with actimeo=0.';
 const cephClient = "Use the kernel's CephFS client (mount -t ceph) instead of ceph-fuse.";
 const glusterNames =
-  'Mount it with attribute-timeout=0,entry-timeout=0,negative-timeout=0, and turn off the performance translators of the volume.';
+  "Mount it with auto-invalidation=yes,attribute-timeout=0,entry-timeout=0, and turn off the volume's performance translators.";
 
 const nfs: Cures = {
   ownership: `${writable}, export it with no_root_squash and without all_squash, and mount it with sec=sys.`,

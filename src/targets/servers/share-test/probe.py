@@ -25,7 +25,7 @@ COUNTER_BYTES = 4096
 
 
 @contextmanager
-def operation(name: str) -> Generator[None, None, None]:
+def operation(name: str) -> Generator[None]:
     try:
         yield
     except OSError as error:

@@ -94,8 +94,7 @@ async function checkRename(trial: Trial): Promise<void> {
   await onEach(trial, isRenamed);
   await onEach(trial, (probe) => probe.call('replace', `${probe.folder}/staged`, `${probe.folder}/saved`));
   await onEach(trial, async (probe, writer) => {
-    if (!(await isRenamed(probe, writer)))
-      throw new Violation([probe, writer], `missed a rename by ${writer.label}`);
+    if (!(await isRenamed(probe, writer))) throw new Violation([probe, writer], `missed a rename by ${writer.label}`);
   });
 }
 

@@ -13,7 +13,14 @@ from .packages import MANIFEST, PACKAGES_CHANGED, PackageCheck
 # `regent restore` deletes it last: src/adapters/backup/restore-share.ts.
 RESTORE_FOLDER = ".regent/restore"
 # Earlier etcd snapshots, unfinished saves, and the files of health checks.
-EXCLUDED = ("./.regent", "./.regent-probe-*", "./.jupyter/staging/*", "./.jupyter/jobs/staging/*", "./.jupyter/.probe-*", "./notebooks/.probe-*")
+EXCLUDED = (
+    "./.regent",
+    "./.regent-probe-*",
+    "./.jupyter/staging/*",
+    "./.jupyter/jobs/staging/*",
+    "./.jupyter/.probe-*",
+    "./notebooks/.probe-*",
+)
 TAR_OPTIONS = (
     "--create",
     "--file=-",
