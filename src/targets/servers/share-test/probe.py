@@ -37,6 +37,11 @@ def expect(condition: bool) -> None:
         raise OSError(errno.EIO, "it succeeds with a wrong result")
 
 
+def expect_owner(path: str, uid: int) -> None:
+    if (owner := os.stat(path).st_uid) != uid:
+        raise OSError(errno.EPERM, f"its owner is uid {owner}")
+
+
 def expect_taken(create: Callable[[], object]) -> None:
     with suppress(FileExistsError):
         create()
@@ -97,14 +102,14 @@ class Probe:
         with operation("create a folder that belongs to root"):
             for folder in (name, "work"):
                 os.fchdir(os.open(folder, FOLDER))
-                expect(os.stat(".").st_uid == 0)
+                expect_owner(".", 0)
             os.mkdir(own)
         with operation(f"give a folder to uid {uid}"):
             # A default ACL of the share overrides the umask.
             for folder in (".", own):
                 os.chmod(folder, 0o755)
             os.chown(own, uid, uid)
-            expect(os.stat(own).st_uid == uid)
+            expect_owner(own, uid)
         os.setgroups([])
         os.setegid(uid)
         os.seteuid(uid)
@@ -112,7 +117,7 @@ class Probe:
             for file in (*LOCKS, "saved"):
                 write(f"{own}/{file}", "old")
             write(f"{own}/counter", "0".ljust(COUNTER_BYTES))
-            expect(os.stat(f"{own}/saved").st_uid == uid)
+            expect_owner(f"{own}/saved", uid)
 
     def operate(self, own: str) -> None:
         """Tries what saves, earlier versions and the jobs' ledger do."""
@@ -155,7 +160,7 @@ class Probe:
 
     def postdate(self, folder: str) -> None:
         """Imitates a writer whose clock is ahead. Some clients drop their cache only when the modification time grows."""
-        os.utime(f"{folder}/counter", (time.time() + 60,) * 2)
+        os.utime(f"{folder}/counter", (time.time(), time.time() + 60))
 
     def count(self, folder: str) -> int:
         """Increments the counter under a lock, and returns its new value."""

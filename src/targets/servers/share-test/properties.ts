@@ -19,7 +19,7 @@ export interface Property {
   readonly failure: string;
   /** The later checks cannot run without it. */
   readonly isEssential?: true;
-  check(trial: Trial): Promise<unknown>;
+  readonly check: (trial: Trial) => Promise<unknown>;
 }
 
 const counterTurns = 5;
