@@ -13,7 +13,7 @@ import sys
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).parents[2] / "src/provision"))
-import clean_brick  # noqa: E402
+from gluster_guards import clean_brick  # noqa: E402
 
 CREATE = {"file": Path.touch, "folder": Path.mkdir, "link": lambda path: path.symlink_to("target")}
 
@@ -46,7 +46,7 @@ def clean(brick, changes):
     sys.settrace(trace)
     try:
         with contextlib.redirect_stdout(io.StringIO()):
-            clean_brick.clean(str(brick), str(brick / ".glusterfs/pid"))
+            clean_brick.main(str(brick), str(brick / ".glusterfs/pid"))
     finally:
         sys.settrace(None)
     return not pending

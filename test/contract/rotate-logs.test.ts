@@ -11,7 +11,10 @@ function setUp(t: TestContext) {
   const logs = mkdtempSync(join(tmpdir(), 'regent-logs-'));
   t.after(() => rmSync(logs, { recursive: true }));
   mkdirSync(join(logs, 'bricks'));
-  return { logs, rotate: () => command('bash', [join(import.meta.dirname, '../../src/provision/rotate-logs.sh'), logs, '10']) };
+  return {
+    logs,
+    rotate: () => command('bash', [join(import.meta.dirname, '../../src/provision/gluster_guards/rotate-logs.sh'), logs, '10']),
+  };
 }
 
 test('a large log is rotated while its writer keeps it open, and a small one stays', async (t) => {

@@ -5,7 +5,7 @@ import os
 import socket
 from uuid import UUID, uuid4
 
-import gluster_rpc as rpc
+from . import rpc
 
 TIMEOUT_S = 30
 ADD_32_BIT_ARRAY = 0

@@ -1,4 +1,4 @@
-"""clean_brick.py BRICK PID_FILE: removes the entries that an earlier process of this brick did not finish creating.
+"""clean_brick BRICK PID_FILE: removes the entries that an earlier process of this brick did not finish creating.
 
 A brick creates a file, directory or link first, and then stores its id (GFID). After a crash in between, GlusterFS cannot delete the
 entry, so its directory never heals. Such an entry is empty, and the brick has not acknowledged it.
@@ -9,7 +9,6 @@ import errno
 import os
 import signal
 import stat
-import sys
 from collections.abc import Iterator
 from contextlib import suppress
 from typing import NamedTuple
@@ -106,7 +105,7 @@ def remove(brick: str, entry: Entry, inode: int) -> None:
         signal.pthread_sigmask(signal.SIG_SETMASK, mask)
 
 
-def clean(brick: str, pid_file: str) -> None:
+def main(brick: str, pid_file: str) -> None:
     started = os.stat(pid_file).st_mtime
     incomplete: list[tuple[Entry, int]] = []
     for entry in entries_without_id(os.open(brick, os.O_DIRECTORY)):
@@ -127,7 +126,3 @@ def clean(brick: str, pid_file: str) -> None:
     for entry, inode in incomplete:
         with suppress(FileNotFoundError):
             remove(brick, entry, inode)
-
-
-if __name__ == "__main__":
-    clean(*sys.argv[1:])

@@ -16,9 +16,9 @@ from collections.abc import Callable
 from contextlib import ExitStack, suppress
 from pathlib import Path
 
-from gluster_rpc import GLUSTERD_PORT
+from .rpc import GLUSTERD_PORT
 
-# A brick's host answers a keepalive probe every second, and the client disconnects after 3 s: see `deadPeerDetection` in storage.ts.
+# A brick's host answers a keepalive probe every second, and the client disconnects after 3 s: see `deadPeerDetection` in ../storage.ts.
 UNRESPONSIVE_MS = 1750
 POLL_MS = 250
 RECHECK_S = 1

@@ -1,4 +1,4 @@
-"""guard_heal.py PID VOLUME: keeps a heal from undoing a concurrent write. Runs beside a server's brick, and exits with it.
+"""guard_heal PID VOLUME: keeps a heal from undoing a concurrent write. Runs beside a server's brick, and exits with it.
 
 A brick counts the writes that another brick has missed in an extended attribute of the file, called a mark. A heal chooses its source once,
 and releases the file's lock between blocks. If a write then misses the source, the heal copies old data over that write, and clears the
@@ -19,10 +19,9 @@ from dataclasses import dataclass
 from pathlib import Path
 from uuid import UUID
 
-import brick_client
-import gluster_rpc as rpc
-from inotify import IN_ATTRIB, IN_CREATE, IN_DELETE, Inotify
-from unblock_heal import handle_of, other_bricks
+from . import brick_client, rpc
+from .inotify import IN_ATTRIB, IN_CREATE, IN_DELETE, Inotify
+from .layout import handle_of, other_bricks
 
 # A mark has three counters: data, metadata and entries.
 ONE_MISSED_WRITE = rpc.pack(1, 0, 0)
@@ -114,7 +113,7 @@ class Guard:
             self._logged_errors.add(error.errno)
 
 
-def main(pid: int, volume: str) -> None:
+def watch_brick(pid: int, volume: str) -> None:
     process = os.pidfd_open(pid)
     root = f"/proc/{pid}/root"
     words = Path(f"/proc/{pid}/cmdline").read_text().split("\0")
@@ -134,8 +133,8 @@ def main(pid: int, volume: str) -> None:
         guard.handle_events()
 
 
-if __name__ == "__main__":
+def main(pid: str, volume: str) -> None:
     try:
-        main(int(sys.argv[1]), sys.argv[2])
+        watch_brick(int(pid), volume)
     except (OSError, ValueError) as error:
         sys.exit(f"the heal guard stopped, and will be restarted: {error}")

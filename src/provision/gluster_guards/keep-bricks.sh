@@ -5,10 +5,11 @@
 # glusterd starts them only after a peer has answered, and `volume start` waits for every peer. So this script records the command lines
 # that glusterd used, and runs them itself. The records are part of glusterd's state: they survive a boot, and are deleted with the volume.
 run=$1 volume=$2 enter=$3
+guards=(python3 -IBS "${0%/*}/__main__.py")
 # A timed read from an empty pipe sleeps without starting a process.
 exec {empty}<> <(:)
 
-glusterd=0 rounds=0 prepared_pid=0 unblocking_pid=0 probing_pid=0 guard_pid=0 guard_round=0 brick='' brick_log=
+glusterd=0 rounds=0 checked_pid=0 version_status=0 prepared_pid=0 unblocking_pid=0 probing_pid=0 guard_pid=0 guard_round=0 brick='' brick_log=
 # By folder under RUN_FOLDER/gluster: `vols` is the brick, and `shd` the self-heal daemon.
 declare -A recorded_pid missed
 
@@ -38,7 +39,17 @@ record() {
 
 option_of() { sed -zn "/^$2\$/{n;p}" "/proc/$1/cmdline" | tr -d '\0'; }
 
-run_helper() { setpriv --pdeathsig TERM nice python3 -IBS "${0%/*}/$1" "${@:2}" & }
+# Each guard would refuse by itself, but would log that at every attempt. This asks once for each brick process.
+is_untested() {
+  if [ "$checked_pid" != "$1" ]; then
+    REGENT_GLUSTERFS_VERSION=$(REGENT_GLUSTERFS_VERSION='' "${guards[@]}")
+    version_status=$? checked_pid=$1
+    export REGENT_GLUSTERFS_VERSION
+  fi
+  ((version_status == 3))
+}
+
+run_helper() { setpriv --pdeathsig TERM nice "${guards[@]}" "$@" & }
 
 # Once for each brick process.
 prepare_brick() {
@@ -51,7 +62,7 @@ prepare_brick() {
   # Their subfolders hold each entry's handle. `mkdir` fails on this brick if another host looks the folder up while such a subfolder is
   # created, and a server's synchronous writes make that last milliseconds. The synchronous change that follows a handle commits it anyway.
   chattr -S "$brick"/.glusterfs/?? 2>/dev/null
-  run_helper clean_brick.py "$brick" "$pid_file"
+  run_helper clean_brick "$brick" "$pid_file"
 }
 
 # About every 15 s, if this brick has something to heal or has logged something.
@@ -60,14 +71,14 @@ unblock_heal() {
   ((rounds % 10 == 0)) && is_running "$prepared_pid" glusterfs && [ ! -e "/proc/$unblocking_pid/exe" ] || return
   unblocking_pid=0
   [ "$log" -nt "$stamp" ] || compgen -G "$brick/.glusterfs/indices/xattrop/[!x]*" >/dev/null || return
-  run_helper unblock_heal.py "$state" "$volume" "$brick" "$log" "$stamp" "$enter"
+  run_helper unblock_heal "$state" "$volume" "$brick" "$log" "$stamp" "$enter"
   unblocking_pid=$!
 }
 
 # The probe exits with its brick. One that fails is restarted only every few rounds.
 probe_brick() {
   ((rounds % 4 == 0)) && [ ! -e "/proc/$probing_pid/exe" ] || return
-  nsenter --net="/proc/$1/ns/net" setpriv --pdeathsig TERM python3 -BESs "${0%/*}/probe_brick.py" "$1" &
+  nsenter --net="/proc/$1/ns/net" setpriv --pdeathsig TERM "${guards[@]}" probe_brick "$1" &
   probing_pid=$!
 }
 
@@ -75,7 +86,7 @@ probe_brick() {
 # different bricks. The file secure-access identifies a server.
 guard_heal() {
   [ -e "$state/secure-access" ] && [ ! -e "/proc/$guard_pid/exe" ] && ((rounds >= guard_round)) || return
-  setpriv --pdeathsig TERM python3 -BESs "${0%/*}/guard_heal.py" "$1" "$volume" &
+  setpriv --pdeathsig TERM "${guards[@]}" guard_heal "$1" "$volume" &
   guard_pid=$! guard_round=$((rounds + 3))
 }
 
@@ -138,7 +149,7 @@ check() {
     is_running "$pid" glusterfs || continue
     missed[$kind]=
     record "$kind" "$pid"
-    [ "$kind" = vols ] || return
+    [ "$kind" = vols ] && ! is_untested "$pid" || return
     prepare_brick "$pid" "$file"
     probe_brick "$pid"
     guard_heal "$pid"

@@ -1,14 +1,13 @@
-"""probe_brick.py PID: kills a brick that runs but does not serve, so that keep-bricks.sh restarts it. Runs in the brick's network."""
+"""probe_brick PID: kills a brick that runs but does not serve, so that keep-bricks.sh restarts it. Runs in the brick's network."""
 
 import os
 import select
 import signal
 import socket
-import sys
 from collections.abc import Callable
 from contextlib import suppress
 
-import gluster_rpc as rpc
+from . import rpc
 
 # Clients give up on a brick after 4 s, so none is using one that has been unresponsive for this many probes.
 MAX_FAILURES = 4
@@ -93,6 +92,6 @@ def watch(pid: int) -> None:
             signal.pidfd_send_signal(process, signal.SIGKILL)
 
 
-if __name__ == "__main__":
+def main(pid: str) -> None:
     with suppress(ProcessLookupError, FileNotFoundError):
-        watch(int(sys.argv[1]))
+        watch(int(pid))

@@ -5,16 +5,21 @@ read -ra servers <<<"$1"
 mount_point=$2 socket=/run/volfile-relay.sock
 shift 2
 
+# On an untested version, the client gets its volfile from glusterd.
+export REGENT_GLUSTERFS_VERSION=
+REGENT_GLUSTERFS_VERSION=$(python3 -IBS "${0%/*}/__main__.py")
+[ $? != 3 ] || exec bash "${0%/*}/start-client.sh" 24007 "${servers[*]}" "$mount_point" "$@"
+
 rm -f "$socket"*
 # The mount outlives this version, and a rollback would remove the relay.
-install -D --target-directory=/run/relay "${0%/*}"/{volfile_relay,client_watch,gluster_rpc}.py || exit
+install -D --target-directory=/run/relay/gluster_guards "${0%/*}"/*.py || exit
 # The client writes each volfile to /tmp, and would keep its options if the disk were full.
 mount --no-mtab --make-slave "$(findmnt --noheadings --first-only --output TARGET --target /tmp)" &&
   mount --no-mtab -t tmpfs -o size=1m,mode=700 regent /tmp
 
 # The client, which replaces this shell, keeps its mount while the relay restarts.
 while kill -0 $$ 2>/dev/null; do
-  python3 -BESsu /run/relay/volfile_relay.py "$socket" "$mount_point" "${servers[@]}"
+  python3 -IBSu /run/relay/gluster_guards/__main__.py volfile_relay "$socket" "$mount_point" "${servers[@]}"
   sleep 1
 done &
 

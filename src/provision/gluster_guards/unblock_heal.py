@@ -1,4 +1,4 @@
-"""unblock_heal.py STATE VOLUME BRICK LOG STAMP ENTER: works around two bugs that keep a folder from ever healing.
+"""unblock_heal STATE VOLUME BRICK LOG STAMP ENTER: works around two bugs that keep a folder from ever healing.
 
 STATE is glusterd's folder, LOG the brick's log, and ENTER runs a command in glusterd's namespaces. STAMP's mtime is the start of the last
 run that succeeded.
@@ -13,8 +13,7 @@ import time
 from collections.abc import Iterator
 from pathlib import Path
 
-# Another major version may store or interpret its records differently. stuck-heal.test.ts must pass before one is added.
-TESTED_VERSIONS = re.compile(r"glusterfs (10|11)\.")
+from .layout import handle_of, other_bricks, read_fields
 
 # A brick's record of what another brick has missed has three 32-bit counters: data, metadata and entries.
 METADATA = slice(4, 8)
@@ -27,26 +26,6 @@ INODE_LIMIT = "network.inode-lru-limit"
 NORMAL_LIMIT = "16384"
 # 0 means unlimited.
 LOWEST_LIMIT = "1"
-
-
-def read_fields(file: Path) -> dict[str, str]:
-    return dict(line.split("=", 1) for line in file.read_text().splitlines() if "=" in line)
-
-
-def other_bricks(state: Path, volume: str, brick: Path) -> list[str]:
-    """
-    Returns the names of the attributes that hold this brick's records about the other bricks. The list starts after this brick, and wraps
-    around.
-    """
-    files = [file for file in (state / "vols" / volume / "bricks").iterdir() if file.suffix != ".tmp"]
-    bricks = sorted(map(read_fields, files), key=lambda fields: fields["brick-id"])
-    own = (read_fields(state / "glusterd.info")["UUID"], str(brick))
-    position = [(fields["uuid"], fields["path"]) for fields in bricks].index(own)
-    return [f"trusted.afr.{fields['brick-id']}" for fields in bricks[position + 1 :] + bricks[:position]]
-
-
-def handle_of(store: Path, gfid: str) -> Path:
-    return store / gfid[:2] / gfid[2:4] / gfid
 
 
 def attributes_of(path: Path) -> dict[str, bytes]:
@@ -112,14 +91,7 @@ def set_inode_limit(enter: str, volume: str, limit: str) -> None:
     subprocess.run(command, check=True, timeout=60, stdout=subprocess.DEVNULL)
 
 
-def require_tested_version(enter: str) -> None:
-    version = subprocess.check_output([enter, "glusterfsd", "--version"], text=True, timeout=60).partition("\n")[0]
-    if not TESTED_VERSIONS.match(version):
-        sys.exit(f'not repairing stuck heals, because the repairs are untested on "{version}"')
-
-
 def unblock(state: Path, volume: str, brick: Path, log: Path, stamp: Path, enter: str) -> None:
-    require_tested_version(enter)
     started = time.time()
     release_links(brick, other_bricks(state, volume, brick))
     # The log outlives a boot, unlike the stamp. An error that still matters recurs with each attempt to heal.
@@ -136,8 +108,7 @@ def unblock(state: Path, volume: str, brick: Path, log: Path, stamp: Path, enter
     os.utime(stamp, (started, started))
 
 
-if __name__ == "__main__":
-    state, volume, brick, log, stamp, enter = sys.argv[1:]
+def main(state: str, volume: str, brick: str, log: str, stamp: str, enter: str) -> None:
     try:
         unblock(Path(state), volume, Path(brick), Path(log), Path(stamp), enter)
     # glusterd may be rewriting its files.

@@ -1,4 +1,4 @@
-"""volfile_relay.py SOCKET MOUNT_POINT SERVER…: passes glusterd's configuration, the volfile, to one client. Exits when that disconnects.
+"""volfile_relay SOCKET MOUNT_POINT SERVER…: passes glusterd's configuration, the volfile, to one client. Exits when that disconnects.
 
 GlusterFS marks a brick as out of date only a second after the last write that it missed. Until then its host reads old data, and if the
 writer's host is lost, the mark is never set. Marking after every write makes `fsync` wait for the mark, but costs five times the requests.
@@ -9,14 +9,12 @@ import os
 import re
 import socket
 import struct
-import sys
 import threading
 import time
 import traceback
 from collections.abc import Callable, Iterator
 
-import client_watch
-import gluster_rpc as rpc
+from . import client_watch, rpc
 
 REPLICATOR = b"type cluster/replicate\n"
 DEGRADED_OPTIONS = {
@@ -143,8 +141,8 @@ def accept_client(path: str) -> socket.socket:
         return listener.accept()[0]
 
 
-if __name__ == "__main__":
+def main(path: str, mount_point: str, *servers: str) -> None:
     try:
-        Relay(accept_client(sys.argv[1])).serve(sys.argv[2], sys.argv[3:])
+        Relay(accept_client(path)).serve(mount_point, list(servers))
     except ConnectionError:
         print("the client has disconnected")

@@ -15,7 +15,7 @@ export function deploymentLines(deployment: DeploymentStatus, containers: readon
   return [
     ...(floatingAddress === null ? [] : [`Address   ${floatingAddress} on ${holdersOf(deployment).join(' and ') || 'no reachable host'}`]),
     `Hosts     ${reachable} of ${hosts.length} reachable; ${redundancy}`,
-    ...(outdated === '' ? [] : [`Share     mounted by an earlier release on ${outdated}; see Stale reads in docs/reference/storage.md`]),
+    ...(outdated === '' ? [] : [`Share     mounted without its guard on ${outdated}; see Stale reads in docs/reference/storage.md`]),
     ...(notice === null ? [] : [`Engines   ${notice}`]),
   ];
 }

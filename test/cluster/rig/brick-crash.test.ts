@@ -10,8 +10,8 @@ const laterChanges = { kept: 'true', deleted: 'rm -r x', renamed: 'mv x y', repl
 describe('cleaning a brick', { skip: process.getuid?.() === 0 ? false : 'needs root' }, () => {
   const cleanup = new AsyncDisposableStack();
   let volume: Volume;
-  const script = join(import.meta.dirname, '../../../src/provision/clean_brick.py');
-  const clean = () => volume.sh(`python3 -IBS ${script} ${volume.brick(0)} /run/gluster/vols/share/*-brick0.pid`);
+  const script = join(import.meta.dirname, '../../../src/provision/gluster_guards/__main__.py');
+  const clean = () => volume.sh(`python3 -IBS ${script} clean_brick ${volume.brick(0)} /run/gluster/vols/share/*-brick0.pid`);
   const contents = (folder: string) => volume.sh(`cd ${folder}; { find . -printf '%p %y %l\\n'; grep -r . || true; } | sort`);
 
   before(async () => {
@@ -54,7 +54,7 @@ describe('cleaning a brick', { skip: process.getuid?.() === 0 ? false : 'needs r
       mkdir -p ${brick}/${'d/'.repeat(100)}; cd ${brick}
       find d -exec setfattr -n trusted.gfid -v 0123456789abcdef {} +
       touch pid; touch -d 2020-01-01 claimed; setfattr -n trusted.gfid claimed
-      ulimit -n 100; python3 -IBS ${script} . pid`);
+      ulimit -n 100; python3 -IBS ${script} clean_brick . pid`);
     assert.equal(await volume.sh(`ls ${brick}`), 'd\npid\n');
   });
 

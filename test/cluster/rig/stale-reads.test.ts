@@ -161,7 +161,7 @@ for k in range(40): os.unlink(f"storage/share/window-{k}")`;
     test(`a brick whose port glusterd has forgotten is restarted, ${hasPidFile ? 'with' : 'without'} its PID file`, async () => {
       // A second process of the brick sends this sign-out when it exits. glusterd then deletes the PID file.
       const signOut = `
-import sys, gluster_rpc as rpc
+import sys; from gluster_guards import rpc
 words = open(f"/proc/{sys.argv[1]}/cmdline").read().split("\\0")
 brick, port = (words[words.index(name) + 1] for name in ("--brick-name", "--brick-port"))
 with rpc.connect("${addressOf(2)}", 24007, 10) as link:
@@ -184,7 +184,7 @@ with rpc.connect("${addressOf(2)}", 24007, 10) as link:
   test('a brick for which glusterd announces another port becomes reachable without a restart', async () => {
     // After a boot, glusterd may assign a new port while the supervisor starts the brick on its recorded one.
     const signIn = `
-import sys, gluster_rpc as rpc
+import sys; from gluster_guards import rpc
 with rpc.connect("${addressOf(2)}", 24007, 10) as link:
     rpc.call(link, (34123456, 1, 4), rpc.pack_text(b"${hosts.brick(2)}") + rpc.pack(24006, int(sys.argv[1])))`;
     const info = './enter gluster volume heal share info';
@@ -211,6 +211,25 @@ with rpc.connect("${addressOf(2)}", 24007, 10) as link:
     await awaitHeal(hosts);
     await awaitConnections(hosts);
     assert.equal(await hosts.sh(2, `echo ${brickPid}`), pid);
+  });
+
+  test('on an untested version, the brick restarts and the share mounts, but no guard runs', async (t) => {
+    const restart = async (script: string): Promise<void> => {
+      await hosts.killBrick(2);
+      await hosts.sh(2, script);
+      await hosts.startBrick(2);
+      await hosts.remount(2);
+      await awaitConnections(hosts);
+    };
+    t.after(() => restart('rm -r bin'));
+    const program = '#!/bin/sh\n[ "$1" = --version ] || PATH=${PATH#*:} exec glusterfs "$@"; echo glusterfs 12.0';
+    await restart(`mkdir bin; echo '${program}' >bin/glusterfs; chmod +x bin/glusterfs`);
+    await eventually(hosts, 2, 'grep untested bricks.log && grep untested share.log');
+    await hosts.sh(2, 'echo saved >storage/share/untested');
+    await awaitHeal(hosts);
+    assert.equal(await hosts.sh(0, 'cat storage/share/untested'), 'saved\n');
+    assert.doesNotMatch(await hosts.sh(2, 'ps -o comm --sid $(<share.pid),$(<bricks.pid)'), /python/);
+    assert.equal(await hosts.sh(2, 'grep -c untested bricks.log'), '1\n');
   });
 
   // Last, because it moves a brick.

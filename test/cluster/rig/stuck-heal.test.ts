@@ -13,12 +13,14 @@ const depth = isFullRun ? 45 : 2;
 describe('unblocking the heal', { skip: process.getuid?.() === 0 ? false : 'needs root' }, () => {
   const cleanup = new AsyncDisposableStack();
   let volume: Volume;
-  const script = join(import.meta.dirname, '../../../src/provision/unblock_heal.py');
+  const script = join(import.meta.dirname, '../../../src/provision/gluster_guards/__main__.py');
   const unblock = async (): Promise<string> => {
     let output = '';
     for (const brick of [0, 1, 2]) {
       const log = `/var/log/glusterfs/bricks/*-brick${brick}.log`;
-      output += await volume.sh(`python3 -IBS ${script} /var/lib/glusterd share ${volume.brick(brick)} ${log} /run/checked${brick} env`);
+      output += await volume.sh(
+        `python3 -IBS ${script} unblock_heal /var/lib/glusterd share ${volume.brick(brick)} ${log} /run/checked${brick} env`,
+      );
     }
     return output;
   };
@@ -113,10 +115,12 @@ describe('unblocking the heal', { skip: process.getuid?.() === 0 ? false : 'need
     await volume.sh(`cd ${volume.shares[0]}; ln -s a untested; touch -h untested`);
     const records = (): Promise<string> => volume.sh(`getfattr -hd -m trusted.afr ${volume.brick(1)}/untested`);
     const expected = await records();
-    const enter = '/var/lib/glusterd/enter';
+    const bin = '/var/lib/glusterd';
     for (const version of ['glusterfs 12.0', 'glusterfs 9.6', 'glusterfs 100.1', '']) {
-      await volume.sh(`printf '#!/bin/sh\\necho ${version}' >${enter}; chmod +x ${enter}`);
-      const run = volume.sh(`python3 -IBS ${script} /var/lib/glusterd share ${volume.brick(1)} /dev/null /run/checked1 ${enter}`);
+      await volume.sh(`printf '#!/bin/sh\\necho ${version}' >${bin}/glusterfs; chmod +x ${bin}/glusterfs`);
+      const run = volume.sh(
+        `PATH=${bin}:$PATH python3 -IBS ${script} unblock_heal /var/lib/glusterd share ${volume.brick(1)} /dev/null /run/checked1 env`,
+      );
       await assert.rejects(run, /untested/);
     }
     assert.equal(await records(), expected);

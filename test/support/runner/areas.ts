@@ -32,7 +32,7 @@ export const areas = {
   kernels: { commands: [], paths: /kernel|checkpoint/, cases: [tutorial('a cell counts to 600'), 'local/upgrade'] },
   storage: {
     commands: [],
-    paths: /storage|share|brick|heal\b|gluster|name-cache|volfile|client_watch|relayed-client/,
+    paths: /storage|share|brick|heal\b|gluster|name-cache/,
     cases: [smoke('C1 to C9 hold'), 'servers/share-test', 'servers/power-cut', 'servers/stale-reads'],
   },
   inspector: {

@@ -16,10 +16,10 @@ const stored = [
   'src/targets/local/upkeep.ts',
   'src/targets/servers/parts/floating-address/watch-main.ts',
   'src/cli/main.ts',
-  'src/provision/keep-bricks.sh',
   'src/embedded/calico/bin/calico',
 ];
 const shims = [
+  'src/provision/keep-bricks.sh',
   'src/rig/upkeep.ts',
   'src/rig/image/build.ts',
   'src/local/upkeep.ts',

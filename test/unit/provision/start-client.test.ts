@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { command } from '../../../src/util/process.ts';
 
-const script = join(import.meta.dirname, '../../../src/provision/start-client.sh');
+const script = join(import.meta.dirname, '../../../src/provision/gluster_guards/start-client.sh');
 
 async function listen(t: TestContext, host: string, port: number, onCall: (socket: Socket) => void): Promise<number> {
   const server = createServer((socket) => socket.on('error', () => undefined).once('data', () => onCall(socket))).listen(port, host);

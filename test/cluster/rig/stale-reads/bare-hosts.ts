@@ -20,7 +20,10 @@ const scripts = join(provision, '../targets/servers/parts/scripts');
 
 export const addressOf = (host: number): string => `10.9.9.${host + 1}`;
 
-/** A script starts in its host's folder, which has `enter`, `run`, `data`, and `NAME.pid` and `NAME.log` for each service. */
+/**
+ * A script starts in its host's folder, which has `enter`, `run`, `data`, and `NAME.pid` and `NAME.log` for each service. Programs in `bin`
+ * come first on the PATH.
+ */
 export interface BareHosts extends ShareHosts {
   /** Mounts the share again, by default as this release does. */
   remount(host: number, release?: '0.5.0'): Promise<void>;
@@ -73,7 +76,9 @@ export async function createBareHosts(cleanup: AsyncDisposableStack): Promise<Ba
     `--uts=/proc/${holder.pid}/root/run/uts${host}`,
   ];
   const sh = (host: number, script: string): Promise<string> =>
-    command('nsenter', [...enter(host), 'bash', '--norc', '-ec', `cd ${root}/${host}\n${script}`], { timeoutMs: 180_000 });
+    command('nsenter', [...enter(host), 'bash', '--norc', '-ec', `cd ${root}/${host}; PATH=$PWD/bin:$PATH\n${script}`], {
+      timeoutMs: 180_000,
+    });
   const drop = (...others: readonly number[]): string =>
     others.map((other) => `iptables -A INPUT -s ${addressOf(other)} -j DROP; iptables -A OUTPUT -d ${addressOf(other)} -j DROP`).join('; ');
 
@@ -88,7 +93,7 @@ export async function createBareHosts(cleanup: AsyncDisposableStack): Promise<Ba
       const launcher =
         release === undefined
           ? `env SERVERS='${servers}' bash ${scripts}/mount-share.sh gluster $PWD/storage`
-          : `bash ${provision}/start-client.sh 24007 '${servers}' $PWD/storage/share`;
+          : `bash ${provision}/gluster_guards/start-client.sh 24007 '${servers}' $PWD/storage/share`;
       await sh(host, `${stop('share')}; bash ${scripts}/mount-share.sh prepare $PWD/storage; ${start('share', `${launcher} ${client}`)}`);
       await eventually(hosts, host, 'test -d storage/share/.meta');
     },

@@ -45,13 +45,17 @@ function diskMib(folder: string): number {
   return (blocks * bsize) / 1024 ** 2;
 }
 
-/** Copies a script to the run folder. Storage services run from a copy, because they outlive the version that started them. */
-function copyScript({ runDir }: LocalCluster, name: string): { readonly path: string; readonly hasChanged: boolean } {
-  const path = join(runDir, name);
-  const text = readFileSync(join(import.meta.dirname, '../../../../provision', name), 'utf8');
-  const hasChanged = tryRead(path) !== text;
-  if (hasChanged) writeDurably(path, text, 0o644);
-  return { path, hasChanged };
+/** Copies the guards to the run folder. Storage services run from a copy, because they outlive the version that started them. */
+function copyGuards({ runDir }: LocalCluster): { readonly folder: string; readonly hasChanged: boolean } {
+  const source = join(import.meta.dirname, '../../../../provision/gluster_guards');
+  const folder = join(runDir, 'gluster_guards');
+  const changed = readdirSync(source)
+    .filter((name) => /\.(py|sh)$/.test(name))
+    .map((name) => ({ path: join(folder, name), text: readFileSync(join(source, name), 'utf8') }))
+    .filter(({ path, text }) => tryRead(path) !== text);
+  mkdirSync(folder, { recursive: true, mode: 0o755 });
+  for (const { path, text } of changed) writeDurably(path, text, 0o644);
+  return { folder, hasChanged: changed.length > 0 };
 }
 
 export function addStorageServices(cluster: LocalCluster, services: string): void {
@@ -62,18 +66,15 @@ export function addStorageServices(cluster: LocalCluster, services: string): voi
       command: [agentFolders(cluster, agent).enterGluster, 'glusterd', '--no-daemon', '--log-level', 'WARNING', '--log-file', '-'],
     });
   }
-  for (const helper of ['clean_brick.py', 'gluster_rpc.py', 'probe_brick.py', 'unblock_heal.py', 'rotate-logs.sh'])
-    copyScript(cluster, helper);
-  const supervisor = copyScript(cluster, 'keep-bricks.sh');
-  const client = copyScript(cluster, 'start-client.sh');
+  const guards = copyGuards(cluster);
   for (const agent of bricks) {
     const { glusterRun, enterGluster } = agentFolders(cluster, agent);
     addService(services, cluster.logDir, {
       name: `bricks-${agent.name}`,
-      command: ['bash', supervisor.path, glusterRun, volume, enterGluster],
+      command: ['bash', join(guards.folder, 'keep-bricks.sh'), glusterRun, volume, enterGluster],
     });
     // The brick keeps running.
-    if (supervisor.hasChanged) signalService(services, `bricks-${agent.name}`, 'TERM');
+    if (guards.hasChanged) signalService(services, `bricks-${agent.name}`, 'TERM');
   }
   for (const { service, home, agents, mountPoint, servers, options } of shareClients(cluster)) {
     const shares = agents.map((agent) => agentFolders(cluster, agent).share);
@@ -92,7 +93,7 @@ export function addStorageServices(cluster: LocalCluster, services: string): voi
       command: [
         ...(home === null ? [] : ['nsenter', `--net=${home.netns}`]),
         'bash',
-        client.path,
+        join(guards.folder, 'start-client.sh'),
         String(glusterdPort),
         servers.map(({ address }) => address).join(' '),
         mountPoint,

@@ -1,5 +1,5 @@
 /**
- * This host's GlusterFS client. It learns the bricks through provision/volfile_relay.py. A client that an earlier release started asks the
+ * This host's GlusterFS client. It learns the bricks through volfile_relay.py. A client that an earlier release started asks the
  * volfile servers itself, and stays with the last in its list permanently, even if that host has left the cluster.
  */
 import { readFileSync } from 'node:fs';

@@ -33,7 +33,7 @@ case $action in
   gluster)
     await_unmount "$share" &
     # The command's first word enters GlusterFS' mount namespace.
-    "$1" bash "${BASH_SOURCE[0]%/*}/../../../../provision/start-relayed-client.sh" "${SERVERS:?}" "$share" "${@:2}" &
+    "$1" bash "${BASH_SOURCE[0]%/*}/../../../../provision/gluster_guards/start-relayed-client.sh" "${SERVERS:?}" "$share" "${@:2}" &
     wait -n
     ;;
   bind)
