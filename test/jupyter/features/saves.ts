@@ -27,7 +27,7 @@ export function saveCases({ share, api, inside, failOver }: Server): void {
   const asUser = (script: string): string =>
     inside(`chpst -u regent:regent sh -ec 'mkdir -p /shared/notebooks/saves; cd /shared/notebooks/saves; ${script}'`);
   // A save onto another file system leaves a record of that folder, until the next server has swept it.
-  const isRecord = (name: string): boolean => /^(upload|replaced|\.~save-\w+-folder)-/.test(name);
+  const isRecord = (name: string): boolean => /^(upload|chunks|replaced|\.~save-\w+-folder)-/.test(name);
   const stagedSaves = (): string[] => (existsSync(staging) ? readdirSync(staging).filter((name) => !isRecord(name)) : []);
 
   const writers: Record<string, { readonly file: RegExp; readonly write: (text: string) => Promise<unknown> }> = {

@@ -137,7 +137,7 @@ describe('one failed lookup on the share', { skip: noNode }, () => {
   });
 
   test('does not make an upload succeed without its file', async () => {
-    const staged = `.jupyter/staging/upload-${execFileSync('sha256sum', { input: '/shared/file', encoding: 'utf8' }).slice(0, 64)}`;
+    const staged = `.jupyter/staging/chunks-${execFileSync('sha256sum', { input: '/shared/file', encoding: 'utf8' }).slice(0, 64)}`;
     await failEachLookup('printf old > file', [staged], python('upload', '/shared/file'), (exitCode) => {
       assert.equal(read('file'), exitCode === 0 ? 'new' : 'old');
     });

@@ -40,7 +40,7 @@ async def test_an_upload_ignores_a_repeated_chunk_and_refuses_a_gap(save, notebo
 async def test_the_last_chunk_of_an_expired_upload_is_refused(save, notebooks):
     await save("expired", "old")
     await save("expired", "begun", 1)
-    for file in Path(staging.STAGING).glob("upload-*"):
+    for file in Path(staging.STAGING).iterdir():
         os.utime(file, (0, time.time() - 2 * 86400))
     staging._sweep()
     with pytest.raises(HTTPClientError, match="409"):

@@ -165,6 +165,8 @@ class Comparison(ExitStack):
         if fault:
             self._patch.setattr(staging, "_OWN_PREFIX", f".~save-{secrets.token_hex(6)}-")
             staging._recorded_folders.clear()
+            # An interrupted upload keeps its staged file until it expires.
+            self._patch.setattr(staging, "UPLOAD_EXPIRY_S", 0)
             staging._sweep()
             self.ours.maintain()
         after = _without_checkpoints(describe(self.root))

@@ -54,7 +54,7 @@ async def test_a_save_is_a_rename_and_an_upload_appears_whole(manager):
     await manager.write("a", b"old")
     with open("a", "rb") as reader:
         await manager.write("a", bytes(MIB), chunk=1)
-        assert sh("ls -A; cat a") == b"a\nold"
+        assert sh("ls; cat a; wc -c < $(echo .~upload-*)") == b"a\nold%d\n" % MIB
         await manager.write("a", b"end", chunk=-1)
         assert reader.read() == b"old"
     assert Path("a").read_bytes() == bytes(MIB) + b"end"

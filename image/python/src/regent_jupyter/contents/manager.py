@@ -220,7 +220,7 @@ class AtomicContentsManager(AsyncFileContentsManager):
                     size = await asyncio.to_thread(upload.add, chunk, content)
                     if chunk != LAST:
                         return _pending_model(path, size)
-                    if size > stream.SYNC_BYTES or upload.needs_copy():
+                    if size > stream.SYNC_BYTES or upload.may_copy():
                         await asyncio.to_thread(upload.finish, self._keep_previous(os_path))
                     else:
                         upload.finish(self._keep_previous(os_path))

@@ -15,10 +15,11 @@ from contextlib import contextmanager, suppress
 from queue import SimpleQueue
 
 from .access import passes_access_on
-from .trees import remove_tree, require_removable
+from .trees import remove_tree, require_removable, status_of
 
 STAGING = "/shared/.jupyter/staging"
-UPLOAD_PREFIX = "upload-"
+# The names of an upload's record, of its staged file or a link to that, and of a staged file beside its target.
+UPLOAD_PREFIX, CHUNKS_PREFIX, BESIDE_PREFIX = "upload-", "chunks-", ".~upload-"
 UPLOAD_EXPIRY_S = 24 * 3600
 # The first sweep leaves the share to the requests that waited for a failover.
 FIRST_SWEEP_S, SWEEP_INTERVAL_S = 1, 3600
@@ -94,13 +95,29 @@ def _record_folder(folder: str) -> None:
             _recorded_folders.add(folder)
 
 
+def chunks_file(entry: str) -> str:
+    """Returns the staged file of the upload with this entry in STAGING. The file may not exist."""
+    status = status_of(entry)
+    file = os.readlink(entry) if status and stat.S_ISLNK(status.st_mode) else entry
+    return file if os.path.basename(file).startswith(BESIDE_PREFIX) else entry
+
+
+def remove_chunks(entry: str) -> None:
+    """Removes an upload's staged file, and then the link to it."""
+    for path in dict.fromkeys((chunks_file(entry), entry)):
+        with suppress(FileNotFoundError, NotADirectoryError):
+            os.unlink(path)
+
+
 def staged_bytes() -> int:
     """The space that unfinished saves and uploads take."""
     total = 0
     with suppress(FileNotFoundError):
         for name in os.listdir(STAGING):
-            with suppress(FileNotFoundError):
-                total += os.lstat(os.path.join(STAGING, name)).st_size if name.startswith((UPLOAD_PREFIX, _OWN_PREFIX)) else 0
+            if name.startswith((UPLOAD_PREFIX, CHUNKS_PREFIX, _OWN_PREFIX)):
+                # An upload beside its target counts too, because even another file system may be on the disk of the bricks.
+                with suppress(FileNotFoundError, NotADirectoryError, PermissionError):
+                    total += os.stat(os.path.join(STAGING, name), follow_symlinks=name.startswith(CHUNKS_PREFIX)).st_size
     return total
 
 
@@ -135,11 +152,25 @@ def retain(target: str) -> None:
 def _sweep() -> None:
     with suppress(OSError), os.scandir(STAGING) as entries:
         for entry in entries:
-            is_resumable = entry.name.startswith(UPLOAD_PREFIX) and time.time() - entry.stat().st_mtime < UPLOAD_EXPIRY_S
-            if not is_resumable and not entry.name.startswith(_OWN_PREFIX) and not _records_unfinished_upload(entry):
-                if record := _FOLDER_RECORD.fullmatch(entry.name):
-                    _sweep_folder(entry.path, prefix=record[1])
-                _remove(entry.path)
+            with suppress(OSError):
+                _sweep_entry(entry)
+
+
+def _sweep_entry(entry: os.DirEntry[str]) -> None:
+    if entry.name.startswith(CHUNKS_PREFIX):
+        if _has_expired(status_of(chunks_file(entry.path)) or os.lstat(entry.path)):
+            remove_chunks(entry.path)
+    elif entry.name.startswith(UPLOAD_PREFIX):
+        if _has_expired(entry.stat()) and not _records_unfinished_upload(entry):
+            _remove(entry.path)
+    elif not entry.name.startswith(_OWN_PREFIX):
+        if record := _FOLDER_RECORD.fullmatch(entry.name):
+            _sweep_folder(entry.path, prefix=record[1])
+        _remove(entry.path)
+
+
+def _has_expired(status: os.stat_result) -> bool:
+    return time.time() - status.st_mtime >= UPLOAD_EXPIRY_S
 
 
 def _sweep_folder(folder: str, prefix: str) -> None:
@@ -155,7 +186,7 @@ def _records_unfinished_upload(entry: os.DirEntry[str]) -> bool:
     Whether the entry is the record of an unfinished upload. Without its record, the late last chunk of an expired upload would be appended
     to the old file.
     """
-    if not (entry.name.startswith(UPLOAD_PREFIX) and entry.name.endswith(".json")):
+    if not entry.name.endswith(".json"):
         return False
     with open(entry.path, "rb") as record:
         return not record.read().startswith(b"[-1,")
