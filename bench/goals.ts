@@ -39,6 +39,8 @@ export const limits = {
   'small-writes.default': { unit: '× plain', goal: 10, guard: 10 },
   'small-writes.on': { unit: '× plain', goal: 10, guard: 150 },
   'small-writes.1s': { unit: '× plain', goal: 10, guard: 34 },
+  'upload.glusterfs': { unit: '× plain', goal: 3, guard: 3 },
+  'upload.folder': { unit: '× plain', goal: 1.5, guard: 1.5 },
   'data.read': { unit: '× the host', goal: 1.1, guard: 1.1 },
   'jobs.run': { unit: '× papermill', goal: 1.2, guard: 1.2 },
   'egress.download': { unit: '× the host', goal: 1.3, guard: 1.3 },
