@@ -167,7 +167,8 @@ class Upload:
         return _State(file := chunks_file(self._entry), status_of(file), record)
 
     def _write_record(self, record: Record) -> None:
-        with replacement_file(self._record, "ascii") as file:
+        # No other server reads the replaced record, and retaining it would take space that a nearly full share needs for the next one.
+        with replacement_file(self._record, "ascii", keep=lambda _: True) as file:
             json.dump(record, file)
 
     def _reset(self) -> None:
