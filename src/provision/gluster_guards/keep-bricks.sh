@@ -9,7 +9,8 @@ guards=(python3 -IBS "${0%/*}/__main__.py")
 # A timed read from an empty pipe sleeps without starting a process.
 exec {empty}<> <(:)
 
-glusterd=0 rounds=0 checked_pid=0 version_status=0 prepared_pid=0 unblocking_pid=0 probing_pid=0 guard_pid=0 guard_round=0 brick='' brick_log=
+glusterd=0 rounds=0 checked_pid=0 version_status=0
+prepared_pid=0 unblocking_pid=0 probing_pid=0 guard_pid=0 guard_round=0 brick='' brick_log=
 # By folder under RUN_FOLDER/gluster: `vols` is the brick, and `shd` the self-heal daemon.
 declare -A recorded_pid missed
 
