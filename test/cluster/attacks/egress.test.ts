@@ -52,6 +52,18 @@ for (const layout of ['a local cluster', 'a server'] as const)
       await expect('resolve moving.test', many.join());
     });
 
+    test('a server behind a tunnel with a small MTU works without ICMP', async (t) => {
+      await network.allow('10.1.3.4');
+      const segmentSize = async (): Promise<number> => Number(await network.ask('segment-size 10.1.3.4'));
+      assert.ok((await segmentSize()) > 1_400, 'without a tunnel, packets keep their size');
+      // The other end keeps its MTU, and the link drops larger packets silently.
+      await network.host.sh('ip link set eth0 mtu 1380');
+      t.after(() => network.host.sh('ip link set eth0 mtu 1500'));
+      assert.equal(await network.ask('download 10.1.3.4', network.host), '1440', 'control: the host reaches it');
+      await expect('download 10.1.3.4', '1440');
+      assert.ok((await segmentSize()) <= 1_340, "the container's own packets fit too");
+    });
+
     test('a name with only an IPv6 address fails with a reason', async () => {
       await network.allow('six.test');
       await expect('resolve six.test', unknown);

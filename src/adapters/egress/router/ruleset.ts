@@ -78,6 +78,14 @@ function translation({ pool, address }: Site, { guardedLinks }: Rules): readonly
   ];
 }
 
+/** Limits both ends' segments to the MTU of the host's route, as for the host's own connections. A VPN may drop larger ones silently. */
+const mssClamp = ({ pool }: Site): string =>
+  chain(
+    'clamp-mss',
+    'type filter hook forward priority mangle;',
+    `tcp flags & syn == syn ${isMarked} ct original ip saddr ${pool} tcp option maxseg size set rt mtu`,
+  );
+
 /** Returns the nft command that opens the single address of a route. */
 export function elementOf(site: Site, { network, port }: Route): string {
   const address = network.replace('/32', '');
@@ -95,7 +103,7 @@ async function runEverywhere(site: Site, scriptFor: (isHost: boolean) => string)
 export function replaceTables(site: Site, rules: Rules, elements: ReadonlySet<string>): Promise<void> {
   return runEverywhere(site, (isHost) => {
     const body = isHost
-      ? [...filter(site, site.agents?.bridge ?? 'cali*', rules), ...translation(site, rules)]
+      ? [...filter(site, site.agents?.bridge ?? 'cali*', rules), ...translation(site, rules), mssClamp(site)]
       : filter(site, 'cali*', rules);
     return `${removal(site)}table ${tableOf(site)} {\n${body.join('\n')}\n}\n${[...elements].join('')}`;
   });

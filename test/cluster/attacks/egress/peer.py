@@ -6,14 +6,18 @@ import socketserver
 import sys
 import threading
 
+# This fills one packet of an Ethernet, which a tunnel cannot carry.
+LARGE_BYTES = 1440
+
 held: dict[str, socket.socket] = {}
 
 
 class NameThePeer(socketserver.BaseRequestHandler):
     def handle(self) -> None:
         with contextlib.suppress(OSError):
-            while self.request.recv(1):
-                self.request.sendall(f"{self.client_address[0]} to {self.request.getsockname()[0]}".encode())
+            while request := self.request.recv(1):
+                names = f"{self.client_address[0]} to {self.request.getsockname()[0]}"
+                self.request.sendall(bytes(LARGE_BYTES) if request == b"L" else names.encode())
 
 
 def exchange(connection: socket.socket, request: bytes = b"?") -> str:
@@ -34,6 +38,11 @@ def run(verb: str, host: str, port: str = "5432", timeout_s: str = "20") -> str:
     if verb == "reuse":
         return exchange(held[host])
     connection = socket.create_connection((host, int(port)), float(timeout_s))
+    if verb == "download":
+        connection.sendall(b"L")
+        return str(len(connection.makefile("rb").read(LARGE_BYTES)))
+    if verb == "segment-size":
+        return str(connection.getsockopt(socket.IPPROTO_TCP, socket.TCP_MAXSEG))
     if verb == "hold":
         held[host] = connection
     return exchange(connection)
