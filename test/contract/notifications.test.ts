@@ -160,6 +160,15 @@ test('an invalid file is refused without quoting it', async () => {
     [`${mail}  to: b@example.org, b@example.org`, /twice/],
     [`${mail}  password: hunter22`, /mail.user needs/],
     [`${mail}  password: !hunter22`, /line 4 /],
+    [`${mail}\tpassword: hunter22`, /line 4 is indented with a tab/],
+    [`${mail}  \tpassword: hunter22`, /line 4 is indented with a tab/],
+    ['mail:\r\n\tpassword: hunter22', /line 2 is indented with a tab/],
+    ['webhook:\n\t- https://example.org/hunter22', /line 2 is indented with a tab/],
+    ['mail:\n\u00A0\u00A0password: hunter22', /line 2 is indented with a non-breaking space/],
+    [`${mail} password: hunter22`, /line 4 is not aligned/],
+    [`${mail}  from: hunter22`, /line 4 repeats a key/],
+    [`${mail}---\nwebhook: hunter22`, /line 4 starts a second document/],
+    [`${mail}  password: *hunter22`, /starts with \*/],
     ['mail: {server: "smtp://a:hunter22@example.org"}', /only a host and a port/],
   ] as const)
     await assert.rejects(parseNotifyConfig(text), ({ message }: Error) => expected.test(message) && !message.includes('hunter22'), text);

@@ -7,6 +7,7 @@ import { domainOf, isDomain } from '../../domain/notifications/addresses.ts';
 import { formatOf, namedFormats, type WebhookFormat } from '../../domain/notifications/chat-formats.ts';
 import type { Settings } from '../../domain/settings.ts';
 import { attempt } from '../../util/attempt.ts';
+import { parseSecretYaml } from './secret-yaml.ts';
 import { isRecord } from '../../util/json.ts';
 
 export interface Webhook {
@@ -71,13 +72,8 @@ export async function readNotifyConfig(file: string, site?: SiteProxy): Promise<
  * @throws {UsageError} if it is invalid
  */
 export async function parseNotifyConfig(text: string, site: SiteProxy = {}): Promise<NotifyConfig> {
-  // With this schema, a password such as 007 or `no` stays text.
-  const document = (await import('yaml')).parseDocument(text, { schema: 'failsafe', logLevel: 'error' });
-  const [error] = [...document.errors, ...document.warnings];
-  if (error !== undefined)
-    refuse(`line ${error.linePos?.[0].line} is not valid YAML`, 'Put values with special characters in single quotes.');
   const top = fieldsOf(
-    attempt((): unknown => document.toJS()),
+    await parseSecretYaml(text, refuse),
     'the file',
     ['webhook', 'mail', 'jupyter-url', 'proxy', 'ca'],
   );
