@@ -68,6 +68,7 @@ function warningsOf({
   backup,
   jobs,
   notifyErrors = [],
+  recheckError,
   apiListenError,
 }: ClusterStatus): readonly string[] {
   const failure = backup?.lastFailure;
@@ -78,6 +79,7 @@ function warningsOf({
     ...(isOverloaded === true ? ["the daemon's host is overloaded, so Regent waits longer before it replaces a container"] : []),
     ...(isBackupFailing ? [`the last backup failed: ${failure.message}`] : []),
     ...(jobs?.error == null ? [] : [`no job can start: ${jobs.error}`]),
+    ...(recheckError == null ? [] : [`cannot check users at the provider, so they keep their access: ${recheckError}`]),
     ...notifyErrors.map((error) => `cannot send notifications: ${error}`),
     ...(apiListenError === undefined ? [] : [`cannot serve the API on TLS: ${apiListenError}. Free the port, or change api-listen.`]),
   ];

@@ -5,7 +5,7 @@ import { describeFailure, discover, recheckUser } from '../adapters/clients/oidc
 import { randomSecret } from '../adapters/store/login-key.ts';
 import { hasCode } from '../api/errors.ts';
 import { createEvent, type ReportEvent } from '../domain/events/catalog.ts';
-import { applyRecheck, judgeRound, needsRecheck, recheckIntervalMs, type Check } from '../domain/logins/recheck.ts';
+import { applyRecheck, failureOfRound, judgeRound, needsRecheck, recheckIntervalMs, type Check } from '../domain/logins/recheck.ts';
 import { findAccount, roleOf, type Account, type Logins, type OidcClient } from '../domain/logins/state.ts';
 import { retry } from '../util/wait.ts';
 import type { Accounts } from './accounts.ts';
@@ -15,6 +15,8 @@ interface Options {
   readonly oidc: OidcClient;
   readonly limitMs: number;
   readonly emit: ReportEvent;
+  /** Called after each round with its failure, or `null`. */
+  readonly onRound: (failure: string | null) => void;
 }
 
 const maxConcurrent = 8;
@@ -29,7 +31,8 @@ export async function recheckUsers(options: Options, signal: AbortSignal): Promi
   while (!signal.aborted) {
     const pause = delay(recheckIntervalMs(options.limitMs), undefined, { signal }).catch(() => undefined);
     const reason = await checkAll(options, signal).catch(describeFailure);
-    if (reason === undefined) quietUntilMs = 0;
+    options.onRound(reason);
+    if (reason === null) quietUntilMs = 0;
     else if (performance.now() >= quietUntilMs) {
       options.emit(createEvent('login.recheck_failed', { reason }));
       quietUntilMs = performance.now() + warnEveryMs;
@@ -39,7 +42,7 @@ export async function recheckUsers(options: Options, signal: AbortSignal): Promi
 }
 
 /** Checks every user once, and resolves to the first failure, if any. */
-async function checkAll({ accounts, oidc, limitMs, emit }: Options, signal: AbortSignal): Promise<string | undefined> {
+async function checkAll({ accounts, oidc, limitMs, emit }: Options, signal: AbortSignal): Promise<string | null> {
   const before = await accounts.change();
   const provider = await discover(oidc);
   const requests = bulkhead(maxConcurrent, Number.POSITIVE_INFINITY);
@@ -67,6 +70,5 @@ async function checkAll({ accounts, oidc, limitMs, emit }: Options, signal: Abor
     if (updated !== undefined && roleOf(before, account) !== null && roleOf(after, updated) === null)
       emit(createEvent('user.changed', { user: account.name, change: 'suspended', detail: refusal }));
   }
-  const [first, ...more] = checks.filter(({ failure }) => failure !== undefined);
-  return first && `${first.account.name}${more.length > 0 ? ` and ${more.length} more` : ''}: ${first.failure}`;
+  return failureOfRound(checks);
 }

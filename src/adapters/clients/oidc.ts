@@ -32,14 +32,16 @@ type Tokens = client.TokenEndpointResponse & client.TokenEndpointResponseHelpers
 /** No route leads to the provider, so its settings are not to blame. */
 export class UnreachableError extends Error {}
 
+const clientErrors = new Set(['invalid_client', 'unauthorized_client']);
 /** These errors concern the provider or Regent's registration there, and say nothing about a user. */
 const impersonalErrors = new Set([
-  'invalid_client',
-  'unauthorized_client',
+  ...clientErrors,
   'unsupported_grant_type',
   'server_error',
   'temporarily_unavailable',
 ]);
+/** Status 401 means that the client failed to authenticate (RFC 6749, 5.2), but some providers also send it with these errors. */
+const grantErrors = new Set(['invalid_grant', 'token_inactive']);
 const timeoutSeconds = 10;
 
 // A company's provider often has a certificate from a CA that only the host's store contains.
@@ -165,11 +167,14 @@ export async function recheckUser(provider: Provider, oidc: OidcClient, refreshT
     return { refreshToken: tokens.refresh_token, profile };
   } catch (error) {
     const reason = describeFailure(error, [refreshToken, oidc.clientSecret]);
-    const isAboutUser = tokens !== undefined || (error instanceof client.ResponseBodyError && !impersonalErrors.has(error.error));
-    const isRefusal = isAboutUser && [400, 401, 403].includes(statusOf(error));
-    return isRefusal
+    const status = statusOf(error);
+    const code = error instanceof client.ResponseBodyError ? error.error : '';
+    const mayConcernUser = tokens !== undefined || (code !== '' && !impersonalErrors.has(code));
+    if (tokens === undefined && (clientErrors.has(code) || (status === 401 && !grantErrors.has(code))))
+      return { failure: reason, isClientRejected: true, isAmbiguous: mayConcernUser };
+    return mayConcernUser && [400, 401, 403].includes(status)
       ? { refusal: reason }
-      : { refreshToken: tokens?.refresh_token, failure: reason, isInternalError: statusOf(error) === 500 };
+      : { refreshToken: tokens?.refresh_token, failure: reason, isAmbiguous: status === 500 };
   }
 }
 

@@ -59,7 +59,10 @@ export function logins(daemon: Context): void {
     const { oidc } = accounts;
     if (oidc?.recheckMs === undefined) return;
     const stopped = new AbortController();
-    const options = { accounts, oidc, limitMs: oidc.recheckMs, emit };
+    let recheckError: string | null | undefined;
+    extendStatus(() => (recheckError === undefined ? {} : { recheckError }));
+    const onRound = (failure: string | null): void => void (recheckError = failure);
+    const options = { accounts, oidc, limitMs: oidc.recheckMs, emit, onRound };
     const rechecks = import('../recheck-users.ts').then(({ recheckUsers }) => recheckUsers(options, stopped.signal));
     onStop(() => {
       stopped.abort();

@@ -16,6 +16,8 @@ const probeTimeoutMs = 10_000;
 const restartMs = 60_000;
 /** As in the alert RegentDegraded. */
 const repairMs = 600_000;
+/** Longer than the pause between two rounds of `oidc-recheck`, so that a single failure is not reported. */
+const recheckMs = 20 * 60_000;
 
 /**
  * Watches the cluster, and returns a function that lists the findings for notifications.
@@ -83,6 +85,7 @@ export function watchCluster(daemon: DaemonContext, survey?: SurveyHosts): (outb
         repair: lasting('repair', findings.repairFinding(status), repairMs),
         storage: lasting('storage', findings.storageFinding(facts.storage)),
         scheduler: lasting('scheduler', findings.schedulerFinding(status)),
+        ...(settings.oidcRecheck !== undefined && { recheck: lasting('recheck', findings.recheckFinding(status), recheckMs) }),
         backup: findings.backupFinding(status),
         disk: findings.diskFinding([...spaces, ...ofServers]),
         certificate: findings.certificateFinding(daemon.tls?.expiresMs ?? 0, Date.now()),

@@ -5,6 +5,7 @@ import {
   canonicalName,
   findAccount,
   findInvited,
+  roleOf,
   type Account,
   type Grant,
   type LoginConfig,
@@ -19,6 +20,11 @@ const maxLoggedOut = 20;
 const blank = { role: null, isLocal: false, passwordHash: null, invitation: null, sso: null, tokens: [], loggedOut: [] } as const;
 
 const revoked = (account: Account, stamp: string): Account => ({ ...account, stamp, invitation: null, tokens: [], loggedOut: [] });
+
+/** Ends the sessions of a user of the provider, and pauses the tokens until the account's next single sign-on. */
+export function suspended(account: Account, stamp: string): Account {
+  return { ...account, stamp, loggedOut: [], sso: account.sso && { ...account.sso, grant: undefined, isSuspended: true } };
+}
 
 export function withAccount(logins: Logins, account: Account): Logins {
   const accounts = [...logins.accounts.filter(({ name }) => name !== account.name), account];
@@ -45,8 +51,9 @@ function requireAccount(logins: Logins, name: string): Account {
  */
 export function configure(logins: Logins, config: LoginConfig | null, stamp: string): Logins {
   const isRotated = logins.config?.operatorDigest !== config?.operatorDigest;
-  // A refresh token is kept only while it is used, and never goes to another provider.
-  const keepsGrants = config?.oidc?.recheckMs !== undefined && config.oidc.issuer === logins.config?.oidc?.issuer;
+  // A refresh token is kept only while it is used, and never goes to another provider. From another client, it would be refused.
+  const former = logins.config?.oidc;
+  const keepsGrants = config?.oidc?.recheckMs !== undefined && config.oidc.issuer === former?.issuer && config.oidc.clientId === former.clientId;
   const accounts = logins.accounts.map((each) =>
     keepsGrants || !each.sso?.grant ? each : { ...each, sso: { ...each.sso, grant: undefined } },
   );
@@ -149,12 +156,28 @@ export function ssoRefusal(logins: Logins, profile: SsoProfile): string | null {
   return proof === 'none' && isTaken ? 'the email is not verified, and another account has this name' : null;
 }
 
-/** Records a sign-on. The person's accounts are updated even if it is refused, so that leaving a group ends sessions and tokens. */
+/** Whether an account has access that the person's present email would not give, even once it is verified. */
+function exceedsEmail(logins: Logins, account: Account, { email, subject, groups, proof }: SsoProfile): boolean {
+  const role = roleOf(logins, account);
+  if (role === null || account.isLocal || account.name === email || !email.includes('@')) return false;
+  if (proof !== 'none' && logins.removed.some(({ name }) => name === email)) return true;
+  const present = roleOf(logins, { ...account, name: email, sso: { subject, groups, proof: proof === 'none' ? undefined : proof } });
+  return present !== role && present !== 'editor';
+}
+
+/**
+ * Records a sign-on. The person's accounts are updated even if it is refused, so that leaving a group or losing an email ends sessions and
+ * tokens.
+ */
 export function recordSso(before: Logins, profile: SsoProfile, stamp: string): Logins {
   if (before.config?.oidc == null) return before;
   const { subject, proof, grant } = profile;
   const groups = listedGroups(before.config.oidc.allowed).filter((group) => profile.groups.includes(group));
-  const accounts = before.accounts.map((each) => (each.sso?.subject === subject ? { ...each, sso: { ...each.sso, groups } } : each));
+  const accounts = before.accounts.map((each) => {
+    if (each.sso?.subject !== subject) return each;
+    const updated = { ...each, sso: { ...each.sso, groups } };
+    return exceedsEmail(before, updated, profile) ? suspended(updated, stamp) : updated;
+  });
   const logins = { ...before, accounts };
   // A provider that stops sending the mark must not end the sessions and tokens of an earlier, verified login.
   if (proof === 'none' && before.config.oidc.allowed.allowsUnverified !== true) return logins;

@@ -1,5 +1,5 @@
 /** Decides what follows when the daemon has asked the provider about a user again (`oidc-recheck`). */
-import { recordSso, ssoName, withAccount, type SsoProfile } from './changes.ts';
+import { recordSso, ssoName, suspended, withAccount, type SsoProfile } from './changes.ts';
 import { findAccount, type Account, type Logins } from './state.ts';
 
 export interface Recheck {
@@ -10,8 +10,10 @@ export interface Recheck {
   readonly refusal?: string;
   /** Why the provider gave no answer. */
   readonly failure?: string;
-  /** The failure was status 500, with which Dex also reports a user whom its directory no longer has. */
-  readonly isInternalError?: boolean;
+  /** The failure may concern only this user. For example, Dex answers status 500 for a user whom its directory no longer has. */
+  readonly isAmbiguous?: boolean;
+  /** The failure is what a wrong client id or secret causes. */
+  readonly isClientRejected?: boolean;
   readonly failingSinceMs?: number;
 }
 
@@ -28,14 +30,27 @@ export function recheckByAge({ sso }: Account, limitMs: number, nowMs: number): 
   return isDue ? { refusal: 'the provider renews no ID token, and the last login is too old' } : {};
 }
 
+/** Returns the provider's reason if it rejects Regent's client, in which case nobody can sign on. */
+const clientRejection = (checks: readonly Check[]): string | undefined =>
+  checks.some(({ profile }) => profile !== undefined) ? undefined : checks.find(({ isClientRejected }) => isClientRejected)?.failure;
+
+/** Describes the failures of a round for the operator; `null` if it had none. */
+export function failureOfRound(checks: readonly Check[]): string | null {
+  const rejection = clientRejection(checks);
+  if (rejection !== undefined) return `the provider rejects the client; check oidc-client-id and oidc-secret-file: ${rejection}`;
+  const [first, ...more] = checks.filter(({ failure }) => failure !== undefined);
+  return first === undefined ? null : `${first.account.name}${more.length > 0 ? ` and ${more.length} more` : ''}: ${first.failure}`;
+}
+
 /** Adds the refusals that follow from the time limit to a round in which the provider was reachable. */
 export function judgeRound(checks: readonly Check[], limitMs: number, nowMs: number): readonly Check[] {
+  if (clientRejection(checks) !== undefined) return checks;
   const isProviderWorking = checks.some(({ profile }) => profile != null);
   return checks.map((check) => {
     const { grant, groups = [] } = check.account.sso ?? {};
     if (grant?.refreshToken == null || (check.profile === null && groups.length > 0))
       return { ...check, ...recheckByAge(check.account, limitMs, nowMs) };
-    if (check.isInternalError !== true || !isProviderWorking) return check;
+    if (check.isAmbiguous !== true || !isProviderWorking) return check;
     const { failingSinceMs = nowMs } = grant;
     // The user may have been disabled one interval before the first failure.
     const isDue = nowMs + 2 * recheckIntervalMs(limitMs) >= failingSinceMs + limitMs;
@@ -56,7 +71,7 @@ export function applyRecheck(logins: Logins, checked: Account, result: Recheck, 
   const { profile, refusal, refreshToken = sso.grant?.refreshToken ?? null } = result;
   const isRenamed = profile != null && (profile.subject !== sso.subject || ssoName(logins, profile) !== account.name);
   if (refusal !== undefined || isRenamed)
-    return withAccount(logins, { ...account, stamp, loggedOut: [], sso: { ...sso, grant: undefined, isSuspended: true } });
+    return withAccount(logins, suspended(account, stamp));
   // For a login from before the setting, the limit starts now.
   const grant = { refreshToken, signedOnMs: sso.grant?.signedOnMs ?? nowMs, failingSinceMs: result.failingSinceMs };
   const renewed = withAccount(logins, { ...account, sso: { ...sso, grant } });

@@ -70,6 +70,13 @@ export function schedulerFinding({ jobs }: Pick<ClusterStatus, 'jobs'>): Finding
   return { problem: { code: 'scheduler.blocked', title: 'No job can start', detail: jobs.error, advice } };
 }
 
+export function recheckFinding({ recheckError }: Pick<ClusterStatus, 'recheckError'>): Finding {
+  if (recheckError === undefined) return {};
+  if (recheckError === null) return recovered('recheck', 'Users of single sign-on are checked again');
+  const title = 'Users of single sign-on cannot be checked, so they keep their access';
+  return { problem: { code: 'recheck.failed', title, detail: recheckError, advice } };
+}
+
 export function storageFinding(storage: 'unknown' | 'available' | 'unavailable'): Finding {
   if (storage !== 'unavailable') return storage === 'available' ? recovered('storage', 'Notebooks can be saved again') : {};
   return { problem: { code: 'storage.unavailable', title: 'The storage is full or unavailable, so notebooks cannot be saved', advice } };

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { SsoSettings } from '../../../../src/adapters/oidc-settings.ts';
 import { addUser, removeUser, resetUser } from '../../../../src/api/routes/users.ts';
+import { recheckFinding } from '../../../../src/domain/notifications/findings.ts';
 import type { Client } from '../../../jupyter/features/users/client.ts';
 import type { World } from '../../../jupyter/features/users/world.ts';
 import { until } from '../../../support/deadline.ts';
@@ -62,6 +63,32 @@ export function accessTests(world: World, internet: Internet): void {
     await world.event('login.recheck_failed', /ada@example.org/);
     await provider.signOn(person({ email: 'bob@example.org' }));
     await isRefused(session);
+  });
+
+  test("Auth0's answer to a wrong client secret suspends nobody, unlike its answer for a blocked user", async () => {
+    const provider = await start({ oidcRecheck: '400ms' });
+    const [ada, bob] = [person(), person({ email: 'bob@example.org' })];
+    const [adas, bobs] = [await provider.signOn(ada), await provider.signOn(bob)];
+    ada.reply = bob.reply = () => [401, { error: 'access_denied', error_description: 'Unauthorized' }];
+    await rounds(provider, 6);
+    assert.deepEqual([await roleOf(adas), await roleOf(bobs)], ['editor', 'editor']);
+    assert.match(recheckFinding(world.statusFields()).problem?.detail ?? '', /oidc-secret-file.*access_denied/);
+    await world.event('login.recheck_failed', /access_denied/);
+    // The secret works for another user, so this answer concerns only Ada.
+    bob.reply = undefined;
+    await isRefused(adas);
+    await until('the checks have recovered', () => recheckFinding(world.statusFields()).recovery !== undefined);
+    bob.reply = () => [403, { error: 'invalid_grant', error_description: 'user is blocked' }];
+    await isRefused(bobs);
+  });
+
+  test('sessions and tokens end if the email changes to one that no rule admits', async () => {
+    const provider = await start({ oidcEditors: ['@example.org'] });
+    const session = await provider.signOn(person({ sub: 'ada' }));
+    const script = session.withToken(await session.createToken('script'));
+    assert.equal(await roleOf(script), 'editor');
+    const refused = await provider.signOn(person({ sub: 'ada', email: 'ada@alumni.example.net' }));
+    assert.deepEqual([await roleOf(refused), await roleOf(session), await roleOf(script)], [null, null, null]);
   });
 
   test('a member of a group must sign on again if a refresh gives no ID token', async () => {

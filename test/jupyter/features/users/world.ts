@@ -47,6 +47,8 @@ export class World {
   gateway!: Gateway;
   tokens!: Tokens;
   accounts!: Accounts;
+  /** What the daemon adds to the status. */
+  statusFields!: () => Partial<ClusterStatus>;
   readonly #cleanup = new AsyncDisposableStack();
   #stopDaemon = async (): Promise<void> => {};
   #epoch = 0;
@@ -113,6 +115,8 @@ export class World {
       }) as unknown as ClusterStatus;
     this.accounts = new Accounts(new LoginStore(this.etcd.client, name, loginKeyOf(this.key)), settings, this.tokens.current);
     const [activeHooks, stopHooks]: [(() => unknown)[], (() => unknown)[]] = [[], []];
+    const extensions: (() => Partial<ClusterStatus>)[] = [];
+    this.statusFields = () => Object.assign({}, ...extensions.map((fields) => fields()));
     let isStopped = false;
     api.handle(getStatus, status);
     logins({
@@ -123,7 +127,7 @@ export class World {
       status,
       tokens: { ...this.tokens, onUpdate: (listener) => this.tokens.onUpdate(() => void (isStopped || listener())) },
       emit: (event) => void this.events.push(event),
-      extendStatus: () => {},
+      extendStatus: (fields) => void extensions.push(fields),
       onActive: (hook) => void activeHooks.push(hook),
       onStop: (hook) => void stopHooks.push(hook),
     });

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { addUser, configure, recordSso, removeUser } from '../../../../src/domain/logins/changes.ts';
-import { applyRecheck, recheckByAge } from '../../../../src/domain/logins/recheck.ts';
+import { applyRecheck, judgeRound, recheckByAge } from '../../../../src/domain/logins/recheck.ts';
 import { findAccount, noLogins, roleOf, type Account, type Logins } from '../../../../src/domain/logins/state.ts';
 
 const allowed = { editors: ['group:staff'], viewers: [] };
@@ -32,11 +32,11 @@ test('for a login from before the setting, the limit starts with the first check
   assert.ok('refusal' in recheckByAge(adaIn(checked), 400, 9_300));
 });
 
-test('refresh tokens are dropped with the setting, and when the provider changes', () => {
-  const kept = [{}, { recheckMs: undefined }, { issuer: 'https://other.example.org' }].map(
+test('refresh tokens are dropped with the setting, and when the provider or the client changes', () => {
+  const kept = [{}, { recheckMs: undefined }, { issuer: 'https://other.example.org' }, { clientId: 'other' }, { clientSecret: 'new' }].map(
     (change) => adaIn(configure(signedOn, { ...config, oidc: { ...oidc, ...change } }, 'new')).sso?.grant?.refreshToken,
   );
-  assert.deepEqual(kept, ['first', undefined, undefined]);
+  assert.deepEqual(kept, ['first', undefined, undefined, undefined, 'first']);
 });
 
 test("leaving a group also ends the account of the person's former email", () => {
@@ -55,4 +55,33 @@ test('a removed person stays under the rules with either of two emails', () => {
   const removed = removeUser(recordSso(signedOn, { ...profile, email: 'new@example.org' }, 'new'), 'new@example.org');
   const added = addUser(removed, { name: profile.email, role: 'editor', invitation: null }, 'new');
   assert.deepEqual([adaIn(added).isLocal, added.removed], [false, []]);
+});
+
+test('while the provider rejects the client, a user who cannot sign on again is not suspended for that', () => {
+  const account = adaIn(recordSso(signedOn, { ...profile, grant: { refreshToken: null, signedOnMs: 0 } }, 'new'));
+  const rejected = { account: adaIn(signedOn), failure: 'invalid_client', isClientRejected: true };
+  assert.equal(judgeRound([{ account }, rejected], 400, 9_000)[0]?.refusal, undefined);
+  assert.match(judgeRound([{ account }, rejected, { account: adaIn(signedOn), profile }], 400, 9_000)[0]?.refusal ?? '', /too old/);
+});
+
+test('the account of a former email keeps no more access than the new email has', () => {
+  const byDomain = { editors: ['@example.org'], viewers: ['@guests.example.org'] };
+  const before = removeUser({ ...signedOn, config: { ...config, oidc: { ...oidc, allowed: byDomain } } }, 'blocked@example.org');
+  for (const [email, proof, role] of [
+    ['ada@example.net', undefined, null],
+    ['ada@example.net', 'none', null],
+    ['ada@guests.example.org', undefined, null],
+    ['blocked@example.org', undefined, null],
+    ['lovelace@example.org', 'address', null],
+    ['lovelace@example.org', undefined, 'editor'],
+    // The provider has stopped sending the mark, or the email.
+    ['ada@example.org', 'none', 'editor'],
+    ['ada', 'none', 'editor'],
+  ] as const) {
+    const after = recordSso(before, { ...profile, email, proof }, 'new');
+    assert.deepEqual([roleOf(after, adaIn(after)), adaIn(after).stamp], [role, role === null ? 'new' : 'stamp'], `${email} ${proof}`);
+    assert.deepEqual(recordSso(after, { ...profile, email, proof }, 'newer'), after, 'a further attempt changes nothing');
+    const returned = recordSso(after, profile, 'newer');
+    assert.equal(roleOf(returned, adaIn(returned)), 'editor');
+  }
 });
