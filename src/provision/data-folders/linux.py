@@ -22,9 +22,11 @@ _libc = ctypes.CDLL(None, use_errno=True)
 
 class Mount(NamedTuple):
     id: str
+    parent_id: str
     device: str
     path: str
     type: str
+    source: str
 
 
 def mounts(process: str = "/proc/self") -> list[Mount]:
@@ -32,7 +34,7 @@ def mounts(process: str = "/proc/self") -> list[Mount]:
         return os.fsdecode(re.sub(rb"\\([0-7]{3})", lambda octal: bytes([int(octal[1], 8)]), field))
 
     rows = [line.split(b" ") for line in Path(process, "mountinfo").read_bytes().split(b"\n") if line]
-    return [Mount(decode(row[0]), decode(row[2]), decode(row[4]), decode(row[row.index(b"-") + 1])) for row in rows]
+    return [Mount(*map(decode, [*row[:3], row[4], *row[row.index(b"-") + 1 :][:2]])) for row in rows]
 
 
 def call(function: str, *arguments: int | str | bytes) -> int:

@@ -11,6 +11,7 @@ import linux
 from views import Folder, mount_view
 
 PROBE_INTERVAL_S, STALLED_S = 1, 5
+NETWORK_TYPES = ("nfs", "nfs4", "cifs", "smb3")
 STALLED = "is slow: a request has not been answered"
 
 
@@ -24,15 +25,22 @@ def mounts_of(folder: Folder) -> list[linux.Mount]:
     return [mount for mount in found if mount.type != "autofs"]
 
 
-def _changed_mounts(folder: Folder) -> tuple[set[str], set[str]]:
-    """Returns the submounts gained and lost since the check. Raises if the folder's own mount is missing."""
+def _submounts(folder: Folder) -> tuple[dict[str, linux.Mount], set[str]]:
+    """Returns the mounts inside the folder by path, and the paths of the automatic ones. Raises if the folder's own mount is missing."""
     mounts = mounts_of(folder)
-    paths = {mount.path for mount in mounts}
-    if folder["mountPoint"] not in paths:
+    by_id, by_path = {mount.id: mount for mount in mounts}, {mount.path: mount for mount in mounts}
+    if by_path.pop(folder["mountPoint"], None) is None:
         raise UnavailableError(f'is on the file system at "{folder["mountPoint"]}", which is not mounted')
-    # These may appear by themselves, and cannot be a system folder of this host.
-    automatic = {mount.path for mount in mounts if mount.type in ("nfs", "nfs4", "cifs") or "/.zfs/" in mount.path}
-    return paths - automatic - {folder["mountPoint"], *folder["submounts"]}, set(folder["submounts"]) - paths
+    return by_path, {path for path, mount in by_path.items() if _is_automatic(mount, by_id.get(mount.parent_id))}
+
+
+def _is_automatic(mount: linux.Mount, parent: linux.Mount | None) -> bool:
+    """Whether the kernel mounts this on access: a ZFS snapshot, or a further file system within a server's export."""
+    if "/.zfs/" in mount.path:
+        return True
+    if parent is not None and mount.type == parent.type and mount.type in NETWORK_TYPES:
+        return Path(mount.source) == Path(parent.source, os.path.relpath(mount.path, parent.path))
+    return False
 
 
 def _describe(changed: set[str]) -> str:
@@ -68,7 +76,11 @@ def serve(folder: Folder, target: str) -> Iterator[str]:
     for submount in folder["submounts"]:
         # This triggers an automount.
         os.path.exists(f"{submount}/.")
-    gained, omitted = _changed_mounts(folder)
+    checked = set(folder["submounts"])
+    shown, automatic = _submounts(folder)
+    omitted = checked - shown.keys()
+    # A network mount needs no check, because it cannot be a system folder of this host.
+    gained = {path for path, mount in shown.items() if mount.type not in NETWORK_TYPES} - automatic - checked
     # A new mount is unchecked, and writes to a missing one would go to the disk below it.
     if gained or (omitted and folder["isWritable"]):
         raise UnavailableError(_describe(gained | omitted))
@@ -80,9 +92,12 @@ def serve(folder: Folder, target: str) -> Iterator[str]:
     device = os.stat(target).st_dev
     waiting: dict[str, float] = {}
     while True:
-        gained, lost = _changed_mounts(folder)
+        present, automatic = _submounts(folder)
+        # The view does not follow the host's mounts, so it shows whatever was at these paths before.
+        gained = {path for path, mount in present.items() if path not in shown or shown[path].device != mount.device} - automatic
+        lost = checked - present.keys()
         try:
-            if omitted - lost or not os.path.samestat(status, _probe(folder["path"])) or _probe(target).st_dev != device:
+            if omitted - lost or gained & checked or not os.path.samestat(status, _probe(folder["path"])) or _probe(target).st_dev != device:
                 raise UnavailableError("was replaced, or its mounts have changed")
         except OSError as error:
             # A network file system may be reconnecting. Without reports, it counts as unresponsive.

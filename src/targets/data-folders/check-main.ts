@@ -1,6 +1,7 @@
 /** Checks one data folder, and changes nothing. It runs in a process of its own, because any access to the folder can hang. */
-import { accessSync, constants, opendirSync, readFileSync, statSync, type Stats } from 'node:fs';
-import { UsageError } from '../../domain/errors.ts';
+import { accessSync, constants, opendirSync, readFileSync, readlinkSync, statSync, type Stats } from 'node:fs';
+import { basename, dirname, resolve } from 'node:path';
+import { UsageError, errorMessageOf } from '../../domain/errors.ts';
 import { dataPathOf, isWritableEntry } from '../../domain/settings/data-entries.ts';
 import type { DataFolder } from '../../provision/data-folders/folder.ts';
 import { cacheDirectory } from '../../provision/image/image.ts';
@@ -8,10 +9,11 @@ import { attempt } from '../../util/attempt.ts';
 import { tryRead } from '../../util/files.ts';
 import { installationRoot } from '../../util/installation.ts';
 import { tryCommand } from '../../util/process.ts';
-import { mounts } from '../host-folders/mount-table.ts';
+import { mounts, type Mount } from '../host-folders/mount-table.ts';
 import { collides, readAccounts, refuseLocation, refuseMissingMount } from '../host-folders/refusals.ts';
 import { refuseNamedFiles } from '../host-folders/named-files.ts';
 import { isAtOrBelow, overlaps, placeOf, type Place } from '../host-folders/place.ts';
+import { adviceForAccount, adviceForRoot } from './advice.ts';
 import type { CheckRequest, CheckResult } from './choose.ts';
 
 const anonymousId = 65_534;
@@ -24,6 +26,32 @@ const isWritable = isWritableEntry(entry);
 
 function refuse(path: string, problem: string, next = giveAnother): never {
   throw new UsageError(`data: "${path}" ${problem}`, { next });
+}
+
+/** Returns the mount that holds a folder, even if root may not open that folder. */
+const mountAt = ({ path, mount }: Place): Mount | undefined =>
+  mount ?? mounts().findLast((each) => each.type !== 'autofs' && each.path !== '/' && isAtOrBelow(path, each.path));
+
+/** Returns the folder at which the lookup of a path is denied. */
+function closedParent(path: string): Place {
+  const parent = placeOf(dirname(path));
+  const target = attempt(() => readlinkSync(path));
+  if (target !== null) return closedParent(resolve(parent.path, target));
+  if (attempt(() => statSync(parent.path)) === null) return closedParent(parent.path);
+  // FUSE denies even the status of its mount point.
+  return attempt(() => statSync(`${parent.path}/.`)) === null ? parent : { path: resolve(parent.path, basename(path)) };
+}
+
+function statusOf(path: string): Stats {
+  try {
+    return statSync(path);
+  } catch (error) {
+    const { code } = error as NodeJS.ErrnoException;
+    if (code === 'ENOENT' || code === 'ENOTDIR') refuse(given, 'does not exist', 'Check the path, or mount it.');
+    if (code !== 'EACCES') refuse(given, `is not accessible: ${errorMessageOf(error)}`, 'Check its mount and its file server.');
+    const parent = closedParent(path);
+    return refuse(given, `is not accessible, because root may not enter "${parent.path}"`, adviceForRoot(mountAt(parent)));
+  }
 }
 
 async function lookUp(database: 'passwd' | 'group', id: number): Promise<readonly string[]> {
@@ -61,14 +89,12 @@ async function refusePlace(place: Place, owner: number): Promise<void> {
 }
 
 /** Switches to the folder's account, and checks that it has access. This process cannot become root again. */
-function requireAccess({ path, uid, gid, account }: DataFolder, status: Stats): void {
+function requireAccess({ path, uid, gid, account }: DataFolder, status: Stats, next: string): void {
   // The account need not reach the folder through its parents, and on NFS it may enter where root cannot.
   const folder = attempt(() => process.chdir(path)) === null ? path : '.';
   process.setgroups?.([]);
   process.setgid?.(gid);
   process.setuid?.(uid);
-  const next =
-    "Notebooks act as the folder's owner or group, but never as root. Use chown, chgrp or chmod; a FUSE mount needs allow_other.";
   if (attempt(() => opendirSync(folder).closeSync()) === null) refuse(given, `is not readable for ${account}`, next);
   // A writable view also checks the mode, so an ACL alone is not enough.
   const writeBit = uid === status.uid ? 0o200 : gid === status.gid ? 0o020 : 0o002;
@@ -82,9 +108,8 @@ async function check(): Promise<CheckResult> {
     const place = placeOf(given);
     const { path } = place;
     refuseMissingMount(path, tryRead('/etc/fstab') ?? '');
-    const status = attempt(() => statSync(path));
-    if (status?.isDirectory() !== true)
-      refuse(given, 'does not exist, or is not an accessible folder', 'Check the path, or mount it. A FUSE mount needs allow_other.');
+    const status = statusOf(path);
+    if (!status.isDirectory()) refuse(given, 'is not a folder');
     const points = [...new Set(mounts().flatMap((mount) => (mount.type === 'autofs' ? [] : mount.path)))].toSorted();
     const submounts = points.filter((point) => point.startsWith(`${path}/`));
     const mountPoint = place.mount?.path ?? points.findLast((point) => isAtOrBelow(path, point)) ?? '/';
@@ -98,8 +123,8 @@ async function check(): Promise<CheckResult> {
     isUnsuitable = false;
 
     const folder = { given, path, isWritable, owner: status.uid, mountPoint, submounts, ...(await accountOf(status)) };
-    if (isWritable && place.mount?.isReadOnly === true) refuse(given, 'is mounted read-only', 'Mount it writable, or omit :rw.');
-    requireAccess(folder, status);
+    if (isWritable && mountAt(place)?.isReadOnly === true) refuse(given, 'is mounted read-only', 'Mount it writable, or omit :rw.');
+    requireAccess(folder, status, adviceForAccount(mountAt(place)));
     return { folder };
   } catch (error) {
     if (!(error instanceof UsageError)) throw error;

@@ -10,6 +10,8 @@ export interface Mount {
   /** The mounted folder's path within its file system. */
   readonly root: string;
   readonly type: string;
+  /** The options of the file system, such as `sec=sys`. */
+  readonly options: readonly string[];
   readonly isReadOnly: boolean;
   /** Whether the folder is bind-mounted onto itself, as Docker does with its data root, and so is not a separate disk. */
   readonly isOfItself: boolean;
@@ -35,6 +37,7 @@ function parseMounts(text: string): readonly Mount[] {
       device,
       root,
       type,
+      options: diskOptions.split(','),
       isReadOnly: [options, diskOptions].some((list) => list.split(',').includes('ro')),
       isOfItself: parent !== undefined && parent.device === device && root === join(parent.root, relative(parent.path, path)),
     };

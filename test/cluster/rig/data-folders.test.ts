@@ -19,6 +19,7 @@ import { mountHanging } from '../../support/hanging-mount.ts';
 
 let work = '';
 let service: ChildProcess | undefined;
+let mocks: readonly string[] = [];
 const home = () => ({ state: work, run: join(work, 'run') });
 const view = (path = ''): string => join(work, 'run/server/data', work, path);
 const sh = (script: string): Promise<string> => command('sh', ['-ec', `umask 022; cd ${work}; ${script}`]);
@@ -27,6 +28,7 @@ const asUser = (script: string, folder = view()): Promise<string> =>
 const reported = (pattern: RegExp) => until(`the service reports ${pattern}`, () => pattern.test(dataProblems(home()).join('\n')), 45_000);
 
 beforeEach(async () => {
+  mocks = [];
   work = mkdtempSync('/var/tmp/regent-test-');
   // One storage folder is mounted as on a local cluster, and one as on a server.
   await sh(`chmod 755 .; mkdir -p run/local run/server; mount -o bind,ro run/local run/local; mount -t tmpfs -o ro,mode=755 test run/server
@@ -51,7 +53,7 @@ function choose(entries: readonly string[], values = {}) {
 async function show(...entries: readonly string[]): Promise<void> {
   replaceFile(recordFile(home()), JSON.stringify(await choose(entries)));
   const [program = '', ...args] = dataProgram(installationRoot, home(), [join(work, 'run/local'), join(work, 'run/server')]).command;
-  service ??= spawn(program, args, { stdio: ['ignore', 'ignore', 'inherit'] });
+  service ??= spawn(program, args.toSpliced(args.findIndex((arg) => arg.endsWith('.py')), 0, ...mocks), { stdio: ['ignore', 'ignore', 'inherit'] });
   await until('the folders are settled', () => isSettled(home()), 20_000, 100);
 }
 
@@ -127,6 +129,50 @@ test('submounts are shown read-only, a later one is reported, and a purge leaves
   await stop('SIGKILL');
   await removeFolder(join(work, 'run'));
   assert.equal(await sh('cat top/*/sub/file'), 'ro\nrw\n');
+});
+
+test('a later network mount is reported, unless the kernel crosses into it by itself', async () => {
+  mocks = [join(import.meta.dirname, 'mock_network_mounts.py')];
+  await sh(`mkdir -p disk/nfs other/cifs remote; mount -t tmpfs nas:/export remote; mkdir remote/crossed remote/manual; chown 41234 disk`);
+  await show('disk:rw', 'other', 'remote');
+  await sh(`mount -t tmpfs nas:/export/crossed remote/crossed; mount -t tmpfs nas:/elsewhere remote/manual
+    mount -t tmpfs nas:/export disk/nfs; mount -t tmpfs //nas/team other/cifs; touch disk/nfs/file`);
+  await reported(/gained or lost the mount ".*nfs".*\n.*mount ".*cifs".*\n.*mount ".*manual"/);
+  await show('disk:rw', 'other', 'remote');
+  assert.deepEqual([dataProblems(home()), await asUser('ls disk/nfs')], [[], 'file\n']);
+  await sh('mount -t tmpfs nas:/new disk/nfs; touch disk/nfs/new');
+  await until('an exchanged mount is shown', async () => (await asUser('ls disk/nfs').catch(String)) === 'new\n', 20_000, 200);
+});
+
+test('a folder without access is refused with advice that fits its file system', async () => {
+  await sh(`mkdir mnt; mount -t tmpfs -o mode=755 mocked mnt; cd mnt; mkdir -p team/data open; mkdir -m 700 closed
+    chown -R 41234:41235 team; chmod 2770 team team/data`);
+  /** Checks a folder with another type in the mount table. Root lacks its right to pass permissions, as under `root_squash`. */
+  const check = async (path: string, type: string, options = 'rw'): Promise<string> => {
+    const script = `sed 's/tmpfs mocked .*/${type} server ${options}/' /proc/$$/mountinfo >${work}/table
+      mount --bind ${work}/table /proc/$$/mountinfo; exec setpriv --bounding-set=-dac_override,-dac_read_search --inh-caps=-all "$@"`;
+    const program = [process.execPath, join(installationRoot, 'src/targets/data-folders/check-main.ts')];
+    const input = JSON.stringify({ entry: join(work, 'mnt', path), settings: readSettings([]) });
+    const { message = 'accepted', next = '' } = JSON.parse(await command('unshare', ['-m', 'sh', '-ec', script, 'sh', ...program], { input }));
+    return `${message}. ${next}`;
+  };
+  await sh('ln -s team/data mnt/link');
+  for (const [expected, path, type, options] of [
+    [/root may not enter ".*mnt\/team".*root_squash.*chmod o\+x/, 'team/data', 'nfs4'],
+    [/root may not enter ".*mnt\/team".*root_squash/, 'link', 'nfs'],
+    [/^accepted/, 'team:rw', 'nfs4'],
+    [/mounted read-only/, 'team:rw', 'nfs4', 'ro'],
+    [/not writable.*on the NFS server/, 'open:rw', 'nfs4'],
+    [/not readable.*Kerberos/, 'closed', 'nfs4', 'rw,sec=krb5p'],
+    [/not writable.*uid=/, 'open:rw', 'cifs'],
+    [/not readable.*without multiuser/, 'closed', 'smb3', 'rw,multiuser'],
+    [/not writable.*uid=/, 'open:rw', 'exfat'],
+    [/allow_other/, 'team/data', 'fuse.sshfs'],
+    [/does not exist\. Check the path, or mount it\.$/, 'missing', 'nfs4'],
+  ] as const)
+    assert.match(await check(path, type, options), expected);
+  await sh('chmod o+x mnt/team');
+  assert.match(await check('team/data:rw', 'nfs4'), /^accepted/, 'the advice works');
 });
 
 test('a mount that vanishes is reported, takes no writes, and returns by itself, but an exchanged folder does not', async () => {
