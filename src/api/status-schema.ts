@@ -90,6 +90,7 @@ export const statusSchema = s.object<ClusterStatus>({
   management: s.optional(s.described(s.oneOf(...managementStates), 'Whether a container may be evicted')),
   backup: s.optional(backupStatus),
   jobs: s.optional(jobsStatus),
+  egressWarnings: s.optional(s.described(s.array(s.string()), "About destinations that the cluster's own networks hide")),
   recheckError: s.optional(s.nullable(s.string('Why the last round of oidc-recheck failed'))),
   notifyErrors: s.optional(s.described(s.array(s.string()), 'What keeps notifications from arriving')),
   apiListenError: s.optional(s.string('Present while the daemon cannot listen on api-listen')),

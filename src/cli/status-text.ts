@@ -69,6 +69,7 @@ function warningsOf({
   jobs,
   notifyErrors = [],
   recheckError,
+  egressWarnings = [],
   apiListenError,
 }: ClusterStatus): readonly string[] {
   const failure = backup?.lastFailure;
@@ -76,6 +77,7 @@ function warningsOf({
   return [
     ...distrusted,
     ...starved,
+    ...egressWarnings,
     ...(isOverloaded === true ? ["the daemon's host is overloaded, so Regent waits longer before it replaces a container"] : []),
     ...(isBackupFailing ? [`the last backup failed: ${failure.message}`] : []),
     ...(jobs?.error == null ? [] : [`no job can start: ${jobs.error}`]),

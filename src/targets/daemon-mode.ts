@@ -1,6 +1,7 @@
 /** Every mode starts its daemons with `regent run`. The path of the configuration file tells which mode that is. */
 import type { Feature } from '../daemon/context.ts';
 import { egress } from '../daemon/features/egress.ts';
+import { hiddenDestinations } from '../daemon/features/hidden-destinations.ts';
 import { notifications } from '../daemon/features/notifications.ts';
 import { loginKeyDelivery } from '../daemon/features/login-key-delivery.ts';
 import { statusReport } from '../daemon/features/status-report.ts';
@@ -31,6 +32,8 @@ async function localMode(settings: GivenSettings): Promise<DaemonMode> {
   const { savedSize } = await import('./local/saved-size.ts');
   const { localReplicas } = await import('./local/replicas.ts');
   const { neighbourListeners } = await import('./local/neighbour-ports.ts');
+  const { ownNetworks } = await import('./local/addresses.ts');
+  const cluster = (await import('./local/description.ts')).readDescription(settings.name);
   const features = [
     reportsLocal(true),
     verification,
@@ -39,6 +42,7 @@ async function localMode(settings: GivenSettings): Promise<DaemonMode> {
       closedNetworks(),
       () => neighbourListeners(settings.name),
     ),
+    hiddenDestinations(cluster === null ? [] : ownNetworks(cluster)),
     savedSize,
     statusReport(localReplicas),
     notifications(),
@@ -50,7 +54,7 @@ async function localMode(settings: GivenSettings): Promise<DaemonMode> {
 }
 
 async function serversMode(settings: GivenSettings): Promise<DaemonMode> {
-  const { deployedHostNames, deployedHosts, deployedNetworks, deployedReplicas, surveyDeployed } =
+  const { deployedHostNames, deployedHosts, deployedNetworks, deployedOwnNetworks, deployedReplicas, surveyDeployed } =
     await import('./servers/hosts-feature.ts');
   const { readPlacement } = await import('./servers/host-service/this-host.ts');
   const { awaitInfraEtcd } = await import('../daemon/features/await-infra-etcd.ts');
@@ -59,6 +63,7 @@ async function serversMode(settings: GivenSettings): Promise<DaemonMode> {
     deployedHosts,
     loginKeyDelivery(gatewayLoginKey(hostPaths(settings.name)), gatewayFileMode),
     egress(() => deployedHostNames(settings.name), closedNetworks(deployedNetworks(settings.name))),
+    hiddenDestinations(deployedOwnNetworks(settings.name)),
     // This probe surveys every control host, so it runs less often.
     statusReport(deployedReplicas, 30_000),
     notifications(() => surveyDeployed(settings.name)),

@@ -61,6 +61,8 @@ export interface ClusterStatus {
   readonly jobs?: JobsStatus;
   /** What keeps notifications from arriving. Absent without the setting `notify`. */
   readonly notifyErrors?: readonly string[];
+  /** About destinations of `egress` that the cluster's own networks hide. */
+  readonly egressWarnings?: readonly string[];
   /** Why the last round of `oidc-recheck` failed; `null` if it succeeded. Absent before the first round. */
   readonly recheckError?: string | null;
   /** Present while the daemon cannot listen on `api-listen`. */

@@ -1,6 +1,10 @@
-/** Chooses an IPv4 network that nothing else uses. */
+/** The IPv4 networks of a local cluster and of its host. */
+import type { OwnNetwork } from '../../domain/egress/own-networks.ts';
 import { UsageError } from '../../domain/errors.ts';
-import { formatAddress, overlaps, parseNetwork, type Network as Net } from '../../util/ipv4.ts';
+import { hint } from '../../domain/hint.ts';
+import { formatAddress, parseNetwork, type Network as Net } from '../../util/ipv4.ts';
+import { tryCommand } from '../../util/process.ts';
+import type { LocalCluster } from './description.ts';
 
 /** A network in use. `by` describes its user, and completes an error message after "which is". */
 export interface TakenNet extends Net {
@@ -17,17 +21,15 @@ export function formatNet({ base, bits }: Net): string {
   return `${formatAddress(base)}/${bits}`;
 }
 
-/**
- * The first free network with prefix length `bits`, searching from `10.<first>.0.0` upwards and then in the other private ranges (RFC 1918,
- * RFC 6598). `null` if all candidates overlap `taken`.
- */
-export function chooseNet(taken: readonly Net[], first: number, bits: number): Net | null {
-  const starts = [...range(10, first, 254), ...range(172, 16, 31), ...range(192, 168, 168), ...range(100, 64, 127)];
-  return starts.map((base) => ({ base, bits })).find((net) => !taken.some((other) => overlaps(other, net))) ?? null;
-}
+export const ownNetworks = ({ name, pool, subnet }: Pick<LocalCluster, 'name' | 'pool' | 'subnet'>): readonly OwnNetwork[] => [
+  { name: 'pool', cidr: pool, remedy: `Run ${hint('down', name)}, then ${hint('up --pool CIDR', name)} with an unused network.` },
+  { name: 'bridge', cidr: subnet, remedy: `Run ${hint('down', name)}, then ${hint('up', name)}, which moves the bridge.` },
+];
 
-function range(first: number, from: number, to: number): number[] {
-  return Array.from({ length: to - from + 1 }, (_, k) => first * 2 ** 24 + (from + k) * 2 ** 16);
+/** Reads the destinations in all routing tables. A VPN often has a table of its own, which `/proc/net/route` omits. */
+export async function routedNetworks(): Promise<readonly Net[]> {
+  const { stdout } = await tryCommand('ip', ['-4', 'route', 'show', 'table', 'all', 'type', 'unicast']);
+  return (stdout.match(/^\S+/gm) ?? []).flatMap((destination) => parseNetwork(destination) ?? []).filter(({ bits }) => bits >= 8);
 }
 
 /** Parses `/proc/net/route`. Omits default routes, including the two /1 routes into which a VPN splits them. */

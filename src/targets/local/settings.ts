@@ -3,11 +3,12 @@ import { createHash } from 'node:crypto';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { networkInterfaces } from 'node:os';
 import { join } from 'node:path';
+import { chooseNet, type ListedNetwork } from '../../domain/egress/own-networks.ts';
 import { MachineError, RegentError, UsageError } from '../../domain/errors.ts';
 import { isClusterName } from '../../domain/settings.ts';
 import type { ShareCache } from '../../provision/storage.ts';
 import { isEmbeddedCalico } from '../../provision/calico.ts';
-import { chooseNet, formatNet, parseNet, parseRoutes, type TakenNet } from './addresses.ts';
+import { formatNet, parseNet, parseRoutes, type TakenNet } from './addresses.ts';
 import {
   readFormerDescription,
   readDescription,
@@ -19,13 +20,15 @@ import {
 import { accessOf } from '../../adapters/calico/datastore.ts';
 import { infraEtcdOf } from './infra-etcd.ts';
 import { zooKeeperServers } from './zookeeper.ts';
-import { formatAddress, overlaps } from '../../util/ipv4.ts';
+import { contains, formatAddress, overlaps, type Network } from '../../util/ipv4.ts';
 
 export interface LocalSettings {
   readonly name: string;
   readonly agents: number;
   /** Default: a free network. */
   readonly pool: string | undefined;
+  /** What `egress` lists, and what the host has routes to. A network that Regent chooses avoids both if it can. */
+  readonly destinations?: { readonly listed: readonly ListedNetwork[]; readonly routed: readonly Network[] };
   readonly calicoBinDir: string;
   /** Archive that `docker load` takes, and the tag in it. */
   readonly imagePath: string;
@@ -61,6 +64,7 @@ export type ClusterLayout = Pick<
   | 'name'
   | 'agents'
   | 'pool'
+  | 'destinations'
   | 'calicoBinDir'
   | 'imageTag'
   | 'isVersioned'
@@ -110,10 +114,14 @@ export function planCluster(
 
   // The chosen subnet must not overlap a pool that the user requested.
   const requested = settings.pool === undefined ? [] : [{ ...parseNet(settings.pool), by: `--pool ${settings.pool}` }];
-  const subnet = standing?.subnet ?? free(former?.subnet, [...taken, ...requested]) ?? choose([...taken, ...requested], 50, 24);
+  const { listed = [], routed = [] } = settings.destinations ?? {};
+  const avoided = [...listed, ...routed];
+  // No setting names the subnet, so it gives way to a destination by itself.
+  const formerSubnet = former === null || listed.some((each) => contains(parseNet(former.subnet), each)) ? undefined : former.subnet;
+  const subnet = standing?.subnet ?? free(formerSubnet, [...taken, ...requested]) ?? choose([...taken, ...requested], 50, 24, avoided);
   const takenToo = [...taken, { ...parseNet(subnet), by: `the bridge of ${settings.name} itself` }];
   if (standing === null && settings.pool !== undefined) refuseOverlap(settings.pool, takenToo);
-  const pool = standing?.pool ?? settings.pool ?? free(former?.pool, takenToo) ?? choose(takenToo, 60, 16);
+  const pool = standing?.pool ?? settings.pool ?? free(former?.pool, takenToo) ?? choose(takenToo, 60, 16, avoided);
 
   const { base } = parseNet(subnet);
   const hostAddress = formatAddress(base + 1);
@@ -220,8 +228,8 @@ function refuseOverlap(cidr: string, taken: readonly TakenNet[]): void {
   });
 }
 
-function choose(taken: readonly TakenNet[], first: number, bits: number): string {
-  const net = chooseNet(taken, first, bits);
+function choose(taken: readonly TakenNet[], first: number, bits: number, avoided?: readonly Network[]): string {
+  const net = chooseNet(taken, first, bits, avoided);
   if (net === null)
     throw new MachineError(`no private IPv4 network of ${2 ** (32 - bits)} addresses is free on this machine`, {
       next: 'Check `ip route`, then pass --pool.',

@@ -2,11 +2,13 @@
 import { verifyCluster } from '../../api/routes/diagnostics.ts';
 import { getHosts } from '../../api/routes/hosts.ts';
 import type { Feature } from '../../daemon/context.ts';
+import type { OwnNetwork } from '../../domain/egress/own-networks.ts';
 import { replicasOf, type Replicas } from '../../domain/jupyter/daemon-report.ts';
 import { controlHosts } from './deployment.ts';
 import { usesGluster } from './parts/gluster/layout.ts';
 import { deployedNetworksReader } from './deployed-networks.ts';
 import { hostPaths } from './paths.ts';
+import { ownNetworks } from './plan/networks.ts';
 import { overMesh } from './host-service/mesh-channel.ts';
 import { askHost } from './protocol.ts';
 import { surveyHosts } from './host-service/survey.ts';
@@ -58,6 +60,8 @@ export const deployedHosts: Feature = ({ settings: { name }, api, status, extend
 
 export const deployedNetworks = (name: string): (() => Promise<readonly string[]>) =>
   deployedNetworksReader(() => readPlacement(name).deployment, overMesh(hostPaths(name)));
+
+export const deployedOwnNetworks = (name: string): readonly OwnNetwork[] => ownNetworks(readPlacement(name).deployment);
 
 export async function surveyDeployed(name: string): Promise<readonly HostStatus[]> {
   const { deployment, paths } = readPlacement(name);

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { markBit } from '../../../src/adapters/egress/router/site.ts';
 import { gatewayAddress, resolverPort } from '../../../src/domain/egress/routes.ts';
+import { installationRoot } from '../../../src/util/installation.ts';
 import { until } from '../../support/deadline.ts';
 import { canRun, resource } from '../rig/felix/agents.ts';
 import { closedAddress, EgressNetwork, hostAddress } from './egress/network.ts';
@@ -62,6 +63,15 @@ for (const layout of ['a local cluster', 'a server'] as const)
       assert.equal(await network.ask('download 10.1.3.4', network.host), '1440', 'control: the host reaches it');
       await expect('download 10.1.3.4', '1440');
       assert.ok((await segmentSize()) <= 1_340, "the container's own packets fit too");
+    });
+
+    test("the choice of a pool knows the addresses of listed names, and a VPN's own routing table", async () => {
+      const input = `const { listedNetworks } = await import('${installationRoot}/src/adapters/egress/listed-networks.ts');
+        const { formatNet, routedNetworks } = await import('${installationRoot}/src/targets/local/addresses.ts');
+        const listed = await listedNetworks(['db.test:5432', 'missing.test', '*.many.test', 'internet']);
+        console.log(listed.map(({ label }) => label).join(), (await routedNetworks()).map(formatNet).join());`;
+      const script = `ip route add 10.60.3.0/24 dev eth0 table 52; ${process.execPath} --input-type=module`;
+      assert.match(await network.host.sh(script, { input }), /^db\.test \(10\.1\.0\.5\) \S*10\.60\.3\.0\/24/);
     });
 
     test('a name with only an IPv6 address fails with a reason', async () => {

@@ -1,10 +1,12 @@
 import { existsSync } from 'node:fs';
 import { cpus, totalmem } from 'node:os';
 import { join } from 'node:path';
+import { listedNetworks } from '../../../adapters/egress/listed-networks.ts';
 import { UsageError } from '../../../domain/errors.ts';
 import { defaultMemoryMib, type Settings } from '../../../domain/settings.ts';
 import { embeddedCalico, isEmbeddedCalico } from '../../../provision/calico.ts';
 import { cacheDirectory, nodeImage, packagesOf, type NodeImage, type NotebookPackages } from '../../../provision/image/image.ts';
+import { routedNetworks } from '../addresses.ts';
 import { savedArchivePath } from '../image-archives.ts';
 import type { Phase } from '../../../util/phase.ts';
 import type { SavedSettings } from '../saved-settings.ts';
@@ -40,6 +42,7 @@ export async function localSettings(plan: ImagePlan, phase: Phase, warn: (messag
     name: settings.name,
     agents: settings.agents,
     pool: settings.pool,
+    destinations: { listed: await listedNetworks(settings.egress), routed: await routedNetworks() },
     calicoBinDir: calicoFolder(settings, sourceDir),
     imagePath: image.path,
     imageTag: image.tag,

@@ -37,6 +37,8 @@ import { keyPath, loginKeyPath, recordSize, socketPath, writeConfig } from '../a
 import { phasesOf, Progress, type Output } from '../../../util/output.ts';
 import { findMaster, joinMesos } from './join-mesos.ts';
 import type { MergedSettings } from './merge-settings.ts';
+import { hiddenDestinationWarnings } from '../../../domain/egress/own-networks.ts';
+import { ownNetworks } from '../addresses.ts';
 import { localSettings } from './start-settings.ts';
 import { inspectAddress, listenAddress } from '../access/urls.ts';
 import { planStart, savePlan } from './start-plan.ts';
@@ -108,6 +110,7 @@ export async function startCluster(
       : null;
   const wanted = { ...(await localSettings(plan, phases, warn)), notebookDir, storage };
   const cluster = await provisionCluster(wanted, phases, warn);
+  for (const warning of hiddenDestinationWarnings(wanted.destinations?.listed ?? [], ownNetworks(cluster))) warn(`warning: ${warning}`);
   await beforeDaemon?.(cluster);
   await showDataFolders(cluster, dataFolders);
   const { mesos } = settings;

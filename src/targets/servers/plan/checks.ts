@@ -96,14 +96,16 @@ export function isOverlapping(one: string, other: string): boolean {
   return first !== null && second !== null && overlaps(first, second);
 }
 
-export function networkProblems({ meshNetwork, pool, calico }: Deployment, host: Host, facts: Facts): readonly Problem[] {
-  // The routes of an installed host include the cluster's own.
-  if (facts.isInstalled) return [];
-  const used = [
+export const usedNetworks = (facts: Facts): readonly string[] => [
     ...facts.addresses.map(({ address, prefixLength }) => `${address}/${prefixLength}`),
     ...facts.peers,
     ...facts.routes.filter((route) => (parseNetwork(route)?.bits ?? 0) >= leastRouteBits),
   ];
+
+export function networkProblems({ meshNetwork, pool, calico }: Deployment, host: Host, facts: Facts): readonly Problem[] {
+  // The routes of an installed host include the cluster's own.
+  if (facts.isInstalled) return [];
+  const used = usedNetworks(facts);
   return Object.entries({ 'mesh-network': meshNetwork, ...(calico.kind !== 'external' && { pool }) }).flatMap(([flag, network]) => {
     const clash = used.find((each) => isOverlapping(each, network));
     const fix = `Set ${flag} to a network that the hosts do not use.`;

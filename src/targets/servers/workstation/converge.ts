@@ -21,6 +21,7 @@ import { RelayedApi } from './relayed-api.ts';
 import { saveAuthority } from './authority.ts';
 import { requireDeployable, type ClusterFile } from './cluster-file.ts';
 import { withServers } from './connect.ts';
+import { usedNetworks } from '../plan/checks.ts';
 import { resolveTarget } from './target.ts';
 import { workloadOf } from './workload.ts';
 import type { KeptSettings } from './kept-settings.ts';
@@ -74,7 +75,8 @@ export function converge(file: ClusterFile, options: Options, output: Output, re
         if (record !== null) requireSameRestore(record, backup);
         const onHosts = fleet.listed.flatMap(({ facts }) => facts.artifacts);
         const known = { record, onHosts, secrets: { ...backup?.files, ...fleet.secrets }, restored: backup };
-        const target = await resolveTarget({ ...known, file, prefersLocalImage, warn, onDetail: environment.onDetail });
+        const used = fleet.listed.flatMap(({ facts }) => usedNetworks(facts));
+        const target = await resolveTarget({ ...known, usedNetworks: used, file, prefersLocalImage, warn, onDetail: environment.onDetail });
         const secrets = { ...target.secrets, ...(backup && { 'key-file': backup.keyFile }) };
         const plan = await makePlan(fleet, { ...target, secrets }, parts, environment.paths);
         onShare(await examineShare(plan, options['skipShareTest'] === true));

@@ -31,6 +31,9 @@ import { absentArtifact, etcdArtifact, imageArtifact, localBuilder, programArtif
 import { refuse } from './cluster-file.ts';
 import { resolveEnginePackage, type PackageRequest } from './engine-package.ts';
 import { egressModeFor } from '../plan/egress-mode.ts';
+import { chooseNetworks, ownNetworks } from '../plan/networks.ts';
+import { listedNetworks } from '../../../adapters/egress/listed-networks.ts';
+import { hiddenDestinationWarnings } from '../../../domain/egress/own-networks.ts';
 import { requireOpenableHostPorts } from '../../../domain/settings/host-ports.ts';
 import { stillApplied, type KeptSettings } from './kept-settings.ts';
 
@@ -39,6 +42,8 @@ export interface TargetRequest extends Pick<Fleet, 'record' | 'secrets'>, Packag
   readonly prefersLocalImage: boolean;
   /** In a restore, what the backup's cluster had. */
   readonly restored?: KeptSettings | undefined;
+  /** The networks that the hosts use. */
+  readonly usedNetworks?: readonly string[];
   readonly warn: (message: string) => void;
 }
 
@@ -70,6 +75,9 @@ export async function resolveTarget(request: TargetRequest): Promise<Target> {
     apiListen: `:${apiPort}`,
     standbys: controlHostCount - 1,
   });
+  const listed = await listedNetworks(file.settings.egress);
+  const networks = chooseNetworks({ ...file, meshNetwork }, record?.deployment, listed, request.usedNetworks ?? []);
+  for (const warning of hiddenDestinationWarnings(listed, ownNetworks(networks))) request.warn(warning);
   const secrets = readNamedFiles(request);
   if (secrets['file/notify'] !== undefined) await parseNotifyConfig(fromBase64(secrets['file/notify']));
   const { tag, artifact, ...image } = await chooseImage(request, fromBase64(secrets['file/requirements'] ?? ''));
@@ -91,8 +99,8 @@ export async function resolveTarget(request: TargetRequest): Promise<Target> {
       version: commandVersion(),
       floatingAddress: floatingAddress === 'none' ? null : floatingAddress,
       ports: { gateway: httpsPort, api: apiPort, mesh: meshPort },
-      meshNetwork,
-      pool: file.pool,
+      meshNetwork: networks.meshNetwork,
+      pool: networks.pool,
       mesos: mesos.engine,
       calico: calico.engine,
       image: imageOnHosts(paths, tag),

@@ -122,3 +122,17 @@ test('requirements over a limit are refused, unless the cluster or the backup ha
   assert.deepEqual((await resolveTarget({ ...request, secrets })).secrets, secrets);
   assert.match(warnings.join(), /exceeds the limit.*using its saved copy/);
 });
+
+test("a new cluster's networks avoid what egress lists, and a deployed one keeps them and names the setting", async () => {
+  const warnings: string[] = [];
+  const request = { record: null, secrets: {}, prefersLocalImage: false, warn: (line: string) => void warnings.push(line) };
+  const resolve = (text: string, more = {}) => resolveTarget({ ...request, file: read(minimal + text), ...more });
+  const first = await resolve('egress: [10.231.3.4:5432, 10.230.0.7]', { usedNetworks: ['10.232.1.0/24'] });
+  const chosen = { pool: '10.233.0.0/16', meshNetwork: '10.231.0.0/24' };
+  assert.partialDeepStrictEqual(first.deployment, chosen);
+  assert.partialDeepStrictEqual((await resolve('egress: 0.0.0.0/0')).deployment, { pool: '10.231.0.0/16', meshNetwork: '10.230.0.0/24' });
+  assert.equal(warnings.length, 0);
+  assert.partialDeepStrictEqual((await resolve('egress: 10.233.3.4', { record: first })).deployment, chosen);
+  assert.equal((await resolve('egress: 10.9.3.4\npool: 10.9.0.0/16')).deployment.pool, '10.9.0.0/16');
+  assert.match(warnings.join('\n'), /pool 10.233.0.0\/16 hides 10.233.3.4 .*Set pool.*\n.*pool 10.9.0.0\/16 hides 10.9.3.4/);
+});
