@@ -7,6 +7,9 @@ type Texts = Readonly<Record<string, string>>;
 /** The name under which the accounts are among the secrets. */
 export const accountsSecret = 'accounts';
 
+/** The host's names of the ids in a notebook folder, by the id in the archive. */
+export type FolderAccounts = Readonly<Record<'users' | 'groups', Texts>>;
+
 export interface ClusterState {
   /** The command that started the cluster. */
   readonly deployment: 'up' | 'run';
@@ -26,6 +29,8 @@ export interface ClusterState {
   readonly addresses: Texts;
   /** The certificate and CA of `up --tls`, by file name. */
   readonly tlsFiles: Texts;
+  /** Only with `notebook-dir`, and since 0.7.0. */
+  readonly folderAccounts?: FolderAccounts;
 }
 
 export interface Manifest extends ClusterState {
@@ -45,7 +50,9 @@ export function parseManifest(json: string, id: string): Manifest {
     throw damagedBackup(id, 'its manifest is not JSON');
   }
   requireKnownFormat('backup', found.format, `the backup ${id}`);
+  const { users, groups } = { ...(found.folderAccounts as Partial<FolderAccounts>) };
   const isValid =
+    (found.folderAccounts === undefined || [users, groups].every(isTexts)) &&
     (found.deployment === 'up' || found.deployment === 'run') &&
     [found.keyFile, found.regentVersion, found.repository, found.archiveSha256].every((value) => typeof value === 'string') &&
     [found.secrets, found.settings, found.settingFiles, found.addresses, found.tlsFiles, found.defaults ?? {}, found.deployed ?? {}].every(

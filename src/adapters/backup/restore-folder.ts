@@ -1,16 +1,20 @@
 /**
  * Restores the notebooks of an archive into an empty folder of a user. Every step can be interrupted and repeated.
  *
- * The owner can replace any path in the folder meanwhile. So files are written and removed with the owner's rights. Only the final renames
- * need root's, and they go through a mount of the folder, which a rename cannot leave.
+ * The owner can replace any path in the folder meanwhile. So root writes and deletes only inside a staging folder that no one else can
+ * enter, and reaches it through a descriptor. The final renames go through a mount of the folder, which a rename cannot leave.
  */
-import { execFile, spawn } from 'node:child_process';
-import { existsSync, lstatSync, readdirSync, renameSync } from 'node:fs';
+import { execFile } from 'node:child_process';
+import { closeSync, constants, existsSync, fstatSync, lstatSync, mkdirSync, openSync, readdirSync, renameSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { RegentError } from '../../domain/errors.ts';
-import { exitOf } from '../../util/process.ts';
-import { extract, moveEntries, notebooksMember } from './restore-share.ts';
+import { attempt } from '../../util/attempt.ts';
+import { fileAccess, type IdTranslation } from './folder-accounts.ts';
+import { moveEntries, notebooksMember } from './restore-share.ts';
+import { extract, pack } from './tar.ts';
+
+const run = promisify(execFile);
 
 export interface UserFolder {
   readonly path: string;
@@ -36,53 +40,87 @@ export function requireEmptyFolder(path: string, resumedId?: string): void {
 }
 
 /**
- * Call `finishFolderRestore` once the rest of the cluster is restored too.
+ * Resolves to warnings. Call `finishFolderRestore` once the rest of the cluster is restored too.
  *
- * @param mount a mount of the folder
+ * @param mount the containers' mount of the folder
  */
 export async function restoreFolder(
   folder: UserFolder,
   mount: string,
   backupId: string,
   archive: () => AsyncIterable<Buffer>,
-): Promise<void> {
+  ids: IdTranslation,
+): Promise<readonly string[]> {
   requireEmptyFolder(folder.path, backupId);
-  const [incoming, verified] = [incomingName(backupId), verifiedName(backupId)];
-  if (!existsSync(join(mount, verified))) {
-    await removeAsOwner(folder, incoming);
-    await runAsOwner(folder, 'mkdir -m 700 -- "$0"', incoming);
-    await extract(archive(), join(folder.path, incoming), {
-      members: [notebooksMember],
-      owner: folder,
-      destination: `"${folder.path}"`,
-    });
-    await runAsOwner(folder, 'sync --file-system -- "$0"', incoming);
-    renameSync(join(mount, incoming), join(mount, verified));
+  const [incoming, verified] = [join(mount, incomingName(backupId)), join(mount, verifiedName(backupId))];
+  let warnings: readonly string[] = [];
+  if (!existsSync(verified)) {
+    await removeStaging(folder, incomingName(backupId));
+    mkdirSync(incoming, 0o700);
+    using staging = openStaging(incoming);
+    if (staging === null || readdirSync(staging.path).length > 0)
+      throw new RegentError('REGENT_RESTORE_FAILED', `another program changes "${folder.path}"`, { next: 'Stop it, and repeat the command.' });
+    warnings = await stage(archive(), staging.path, { path: folder.path, mount }, ids);
+    await run('sync', ['--file-system', mount]);
+    renameSync(incoming, verified);
   }
-  const notebooks = join(mount, verified, notebooksMember);
-  if (!lstatSync(notebooks).isDirectory())
-    throw new RegentError('REGENT_RESTORE_FAILED', 'the backup has no folder /shared/notebooks', {
-      next: 'Purge the cluster, and restore without --notebook-dir.',
-    });
   // A backup of a whole disk has that disk's lost+found.
-  moveEntries(notebooks, mount, existsSync(join(mount, 'lost+found')) ? 'lost+found' : '');
-  await runAsOwner(folder, 'sync --file-system -- "$0"', '.');
+  moveEntries(notebooksIn(verified), mount, existsSync(join(mount, 'lost+found')) ? 'lost+found' : '');
+  await run('sync', ['--file-system', mount]);
+  return warnings;
+}
+
+/** Extracts the notebooks, and gives them to this host's accounts. Resolves to warnings. */
+async function stage(
+  archive: AsyncIterable<Buffer>,
+  staging: string,
+  folder: { readonly path: string; readonly mount: string },
+  ids: IdTranslation,
+): Promise<readonly string[]> {
+  await fileAccess(['isolate', staging]);
+  // An archive can change the mode of the folder in which it is extracted.
+  const inner = join(staging, 'archive');
+  mkdirSync(inner);
+  const { warnings, hasLostAcls } = await extract(archive, inner, [notebooksMember], `"${folder.path}"`);
+  // Without its ACL, a file's group would get the permissions of the mask.
+  if (hasLostAcls)
+    throw new RegentError('REGENT_RESTORE_FAILED', warnings.join('; '), {
+      next: 'Enable ACLs there, and repeat the command. Or purge the cluster, and restore into another folder or without --notebook-dir.',
+    });
+  const unknown = Number(await fileAccess(['translate', notebooksIn(inner), folder.mount], ids));
+  renameSync(notebooksIn(inner), join(staging, notebooksMember));
+  if (unknown === 0) return warnings;
+  const names = ids.missing.length === 0 ? '' : ` This host lacks ${ids.missing.slice(0, 20).join(', ')}.`;
+  return [...warnings, `notebook-dir: unknown accounts have lost their access to ${unknown} of the files.${names}`];
+}
+
+function notebooksIn(staging: string): string {
+  const notebooks = join(staging, notebooksMember);
+  if (lstatSync(notebooks).isDirectory()) return notebooks;
+  throw new RegentError('REGENT_RESTORE_FAILED', 'the backup has no folder /shared/notebooks', {
+    next: 'Purge the cluster, and restore without --notebook-dir.',
+  });
+}
+
+/** Returns a path that leads to this folder even after a rename; `null` unless it is a folder that only root can enter. */
+function openStaging(path: string): (Disposable & { readonly path: string }) | null {
+  const descriptor = attempt(() => openSync(path, constants.O_DIRECTORY | constants.O_NOFOLLOW));
+  if (descriptor === null) return null;
+  const { uid, mode } = fstatSync(descriptor);
+  if (uid === 0 && (mode & 0o077) === 0) return { path: `/proc/${process.pid}/fd/${descriptor}`, [Symbol.dispose]: () => closeSync(descriptor) };
+  closeSync(descriptor);
+  return null;
+}
+
+/** Root deletes only what `stage` creates. The rest is removed with the owner's rights, such as the staging folder of release 0.6.0. */
+async function removeStaging({ path, uid, gid }: UserFolder, name: string): Promise<void> {
+  using staging = openStaging(join(path, name));
+  if (staging !== null) await run('rm', ['-rf', '--one-file-system', 'archive', notebooksMember], { cwd: staging.path });
+  const script = '[ -L "$0" ] || [ ! -d "$0" ] || chmod -R u+rwx -- "$0"; rm -rf --one-file-system -- "$0"';
+  await run('sh', ['-c', script, name], { cwd: path, uid, gid, env: { PATH: '/usr/bin:/bin' } });
 }
 
 /** An archive of the notebooks in a share. Unlike a backup's, it has no hard link to a file elsewhere. */
-export async function* archiveNotebooks(share: string): AsyncGenerator<Buffer> {
-  const tar = spawn('tar', ['--create', '--file=-', '--format=posix', '--record-size=1M', notebooksMember], { cwd: share });
-  const exit = exitOf(tar);
-  yield* tar.stdout as AsyncIterable<Buffer>;
-  const { exitCode, stderr } = await exit;
-  if (exitCode !== 0) throw new RegentError('REGENT_RESTORE_FAILED', `cannot read the restored notebooks: ${stderr.trim().slice(-300)}`);
-}
+export const archiveNotebooks = (share: string): AsyncIterable<Buffer> => pack(share, [notebooksMember]);
 
-export const finishFolderRestore = (folder: UserFolder, backupId: string): Promise<void> => removeAsOwner(folder, verifiedName(backupId));
-
-const removeAsOwner = (folder: UserFolder, name: string): Promise<void> =>
-  runAsOwner(folder, '[ -L "$0" ] || [ ! -d "$0" ] || chmod -R u+rwx -- "$0"; rm -rf --one-file-system -- "$0"', name);
-
-async function runAsOwner({ path, uid, gid }: UserFolder, script: string, argument: string): Promise<void> {
-  await promisify(execFile)('sh', ['-c', script, argument], { cwd: path, uid, gid, env: { PATH: '/usr/bin:/bin' } });
-}
+export const finishFolderRestore = (folder: UserFolder, backupId: string): Promise<void> => removeStaging(folder, verifiedName(backupId));

@@ -4,14 +4,12 @@
  * GNU tar never writes through a link that it extracts, but follows one that already exists. So it always starts in a new folder that
  * only root can reach, and the entries are moved into place once the archive is verified.
  */
-import { execFile, spawn } from 'node:child_process';
-import { once } from 'node:events';
-import { chmodSync, chownSync, existsSync, lstatSync, mkdirSync, readdirSync, renameSync, rmdirSync, statSync } from 'node:fs';
+import { execFile } from 'node:child_process';
+import { existsSync, lstatSync, mkdirSync, readdirSync, renameSync, rmdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { text } from 'node:stream/consumers';
-import { pipeline } from 'node:stream/promises';
 import { promisify } from 'node:util';
 import { RegentError, UsageError } from '../../domain/errors.ts';
+import { extract, pack } from './tar.ts';
 
 const run = promisify(execFile);
 const ownFolder = '.regent';
@@ -32,26 +30,31 @@ export function requireEmptyShare(share: string, backupId: string): void {
   for (const name of [...entries, Buffer.from(`${ownFolder}/snapshots`)]) requireVacant(inside(share, name));
 }
 
-/**
- * Call `finishShareRestore` once the rest of the cluster is restored too.
- *
- * @param bricks local folders that store the share: syncing a GlusterFS mount does not flush them
- * @param hasNotebooks false if they are restored elsewhere
- */
+export interface ShareOptions {
+  /** Local folders that store the share: syncing a GlusterFS mount does not flush them. */
+  readonly bricks?: readonly string[];
+  /** False if they are restored elsewhere. */
+  readonly hasNotebooks?: boolean;
+  /** Changes the extracted files, once, while only root can reach them. */
+  readonly adapt?: ((folder: string) => Promise<void>) | undefined;
+}
+
+/** Resolves to warnings. Call `finishShareRestore` once the rest of the cluster is restored too. */
 export async function restoreShare(
   share: string,
   backupId: string,
   archive: () => AsyncIterable<Buffer>,
-  bricks: readonly string[] = [],
-  hasNotebooks = true,
-): Promise<void> {
+  { bricks = [], hasNotebooks = true, adapt }: ShareOptions = {},
+): Promise<readonly string[]> {
+  let warnings: readonly string[] = [];
   requireEmptyShare(share, backupId);
   const verified = join(stagingOf(share), backupId);
   if (!existsSync(verified)) {
     const incoming = join(stagingOf(share), 'incoming');
     await remove(incoming);
     mkdirSync(incoming, { recursive: true, mode: 0o700 });
-    await extract(archive(), incoming, { members: hasNotebooks ? [] : ['--anchored', `--exclude=${notebooksMember}`] });
+    ({ warnings } = await extract(archive(), incoming, hasNotebooks ? [] : ['--anchored', `--exclude=${notebooksMember}`]));
+    await adapt?.(incoming);
     await run('sync', ['--file-system', incoming, ...bricks]);
     renameSync(incoming, verified);
   }
@@ -59,51 +62,13 @@ export async function restoreShare(
     throw new RegentError('REGENT_BACKUP_DAMAGED', 'the archive has no etcd snapshot');
   moveEntries(verified, share);
   moveEntries(join(verified, ownFolder), join(share, ownFolder));
-  const { uid, gid, mode } = lstatSync(verified);
-  chownSync(share, uid, gid);
-  chmodSync(share, mode);
+  // This copies the owner, mode and attributes of the top folder.
+  await extract(pack(verified, ['--no-recursion', '.']), share, []);
   await run('sync', ['--file-system', share, ...bricks]);
+  return warnings;
 }
 
 export const finishShareRestore = (share: string): Promise<void> => remove(stagingOf(share));
-
-interface Extraction {
-  /** tar's arguments that select members. */
-  readonly members: readonly string[];
-  /** Default: tar runs as the caller, and restores the owners. */
-  readonly owner?: { readonly uid: number; readonly gid: number };
-  /** For the error message. */
-  readonly destination?: string;
-}
-
-export async function extract(archive: AsyncIterable<Buffer>, folder: string, extraction: Extraction): Promise<void> {
-  const { members, owner, destination = 'the share' } = extraction;
-  // With --ignore-zeros, tar reads its input to the end, where the checksum is verified.
-  const options = ['--extract', '--file=-', '--numeric-owner', '--same-permissions', '--ignore-zeros', '--warning=none'];
-  // Each write to the share is a round trip, and tar's default size is 10 KiB.
-  const largeWrites = ['--record-size=1M', '--read-full-records'];
-  const tar = spawn('tar', [...options, ...largeWrites, ...members], {
-    cwd: folder,
-    stdio: ['pipe', 'ignore', 'pipe'],
-    env: { PATH: process.env['PATH'] },
-    ...(owner && { uid: owner.uid, gid: owner.gid }),
-  });
-  const [failure, stderr] = await Promise.all([
-    pipeline(archive, tar.stdin).catch((error: unknown) => error),
-    text(tar.stderr),
-    once(tar, 'close'),
-  ]);
-  if (failure instanceof RegentError) throw failure;
-  if (failure !== undefined || tar.exitCode !== 0)
-    throw new RegentError(
-      'REGENT_RESTORE_FAILED',
-      `cannot write the files to ${destination}: ${stderr.split('\n', 1).join().slice(-300)}`,
-      {
-        cause: failure,
-        next: 'Check its free space, and repeat the command.',
-      },
-    );
-}
 
 export function moveEntries(from: string, to: string, except = ownFolder): void {
   for (const name of entriesOf(from, except)) {

@@ -1,6 +1,7 @@
 /** One backup of the daemon's cluster. The daemon relays the files from a container, which never sees the repository's credentials. */
 import type { AnyMachineSnapshot } from 'xstate';
 import type { RepositoryAccess } from '../../adapters/backup/access.ts';
+import { readFolderAccounts } from '../../adapters/backup/folder-accounts.ts';
 import { clusterIdOf, readHostFiles } from '../../adapters/backup/host-files.ts';
 import type { ClusterState } from '../../adapters/backup/manifest.ts';
 import { archiveFromNode } from '../../adapters/backup/node-archive.ts';
@@ -64,6 +65,7 @@ async function readState(daemon: DaemonContext, warn: (message: string) => void)
   const secrets = await exportSecrets({ servers, clusterName: settings.name, keyFile: settings.keyFile });
   return {
     ...readHostFiles({ ...settings, ...changedAtRunTime(daemon.status()) }, warn, settings.readDeployed?.()),
+    ...(await readFolderAccounts(settings.keyFile, warn)),
     secrets: Object.fromEntries(Object.entries(secrets).filter(([name]) => name !== historySecret && name !== failoversSecret)),
   };
 }

@@ -6,7 +6,7 @@ import { fileFlags, isFile } from '../../adapters/backup/host-files.ts';
 import { markSecret } from '../../adapters/ssh/jobs.ts';
 import { accountsSecret, type Manifest } from '../../adapters/backup/manifest.ts';
 import type { BackupRepository } from '../../adapters/backup/repository.ts';
-import { restoreShare } from '../../adapters/backup/restore-share.ts';
+import { restoreShare, type ShareOptions } from '../../adapters/backup/restore-share.ts';
 import type { Backup } from '../../domain/backup/backups.ts';
 import { replaceFile } from '../../util/files.ts';
 import { Progress, warn, type Output } from '../../util/output.ts';
@@ -106,23 +106,22 @@ export function restoreFiles(
   job: RestoreJob,
   share: string,
   output: Output,
-  bricks?: readonly string[],
-  hasNotebooks = true,
+  options: ShareOptions = {},
 ): Promise<void> {
   const folder = job.manifest.settings['notebook-dir'];
-  if (folder !== undefined && hasNotebooks)
+  if (folder !== undefined && options.hasNotebooks !== false)
     warn(output, `the notebooks from "${folder}" go to the share, because no empty folder is named with --notebook-dir`);
   return withArchive(job, 'files and etcd snapshot', output, (archive) =>
-    restoreShare(share, job.backup.id, archive, bricks, hasNotebooks),
+    restoreShare(share, job.backup.id, archive, options),
   );
 }
 
-/** Runs a phase that reads the backup's archive, and shows its progress. */
-export function withArchive(
+/** Runs a phase that reads the backup's archive, and shows its progress and its warnings. */
+export async function withArchive(
   { repository, backup, manifest }: RestoreJob,
   title: string,
   output: Output,
-  work: (archive: () => AsyncIterable<Buffer>) => Promise<void>,
+  work: (archive: () => AsyncIterable<Buffer>) => Promise<readonly string[]>,
 ): Promise<void> {
   const progress = new Progress(output);
   async function* archive(): AsyncGenerator<Buffer> {
@@ -136,5 +135,5 @@ export function withArchive(
       yield chunk;
     }
   }
-  return progress.phase(title, () => work(archive));
+  for (const warning of await progress.phase(title, () => work(archive))) warn(output, warning);
 }

@@ -37,7 +37,7 @@ export function backupTests(): void {
   });
 
   test('restic alone extracts notebooks and home files from a manual backup', async () => {
-    await asUser('echo later >/shared/notebooks/later.txt');
+    await asUser(`cd /shared/notebooks; echo later >later.txt; python3 -c 'import os; os.setxattr("later.txt", "user.origin", b"survey")'`);
     const { id } = JSON.parse(await regent('backup', '--json')) as { id: string };
     originalSettings = await readSettings();
     const dump = `restic --no-cache -r "$1" -p "$2" dump --tag backup=${id} --path /files.tar latest /files.tar | tar -xO "$3"`;
@@ -65,6 +65,7 @@ export function restoreTests(): void {
     assert.deepEqual(await readSettings(), originalSettings);
     const file = join(notebookFolder, 'later.txt');
     assert.deepEqual([readFileSync(file, 'utf8'), statSync(file).uid], ['later\n', folderOwner]);
+    assert.equal(await command('python3', ['-c', 'import os, sys; print(os.getxattr(sys.argv[1], "user.origin"))', file]), "b'survey'\n");
     assert.match(await regent('jobs list'), /^nightly .* paused /m);
   });
 }

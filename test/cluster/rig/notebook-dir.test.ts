@@ -5,16 +5,19 @@ import { chownSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, readlinkS
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { afterEach, beforeEach, test } from 'node:test';
+import { readFolderAccounts, translateAccounts, translateHistory } from '../../../src/adapters/backup/folder-accounts.ts';
+import type { FolderAccounts } from '../../../src/adapters/backup/manifest.ts';
 import { archiveNotebooks, finishFolderRestore, requireEmptyFolder, restoreFolder } from '../../../src/adapters/backup/restore-folder.ts';
 import { restoreShare } from '../../../src/adapters/backup/restore-share.ts';
 import { readSettings } from '../../../src/domain/settings.ts';
 import { clusterPaths, writeDescription, type LocalCluster } from '../../../src/targets/local/description.ts';
 import { removeFolder, unmountUnder } from '../../../src/targets/local/mounts.ts';
 import { chooseNotebookDir } from '../../../src/targets/local/notebook-dir/choose.ts';
-import { containerGroups } from '../../../src/targets/local/notebook-dir/id-map.ts';
+import { containerGroups } from '../../../src/domain/containers/id-map.ts';
 import { linkNotebooks, unlinkNotebooks } from '../../../src/targets/local/notebook-dir/link.ts';
 import { createNotebookMountPoint, mountNotebookDir, notebookDirWarnings } from '../../../src/targets/local/notebook-dir/mount.ts';
 import { refuseNamedFiles, refuseRepository } from '../../../src/targets/host-folders/named-files.ts';
+import { attributesFunction } from '../../contract/backup/fixtures.ts';
 import { clusterName } from '../../support/cluster-name.ts';
 
 const [name, otherName] = [clusterName('n'), clusterName('m')];
@@ -262,12 +265,13 @@ test('a backup of the folder restores into an empty folder of another owner, or 
   await restoreShare(join(work, 'whole'), 'id', read);
   assert.equal(listing('whole/notebooks'), listing('a'));
   assert.equal(statSync(join(work, 'whole/notebooks/y')).uid, 1000);
-  await restoreShare(join(work, 'rest'), 'id', read, [], false);
+  await restoreShare(join(work, 'rest'), 'id', read, { hasNotebooks: false });
   assert.deepEqual(readdirSync(join(work, 'rest')).toSorted(), ['.regent', 'home']);
 
   const folder = { path: userFolder('b', 42000, 42000), uid: 42000, gid: 42000 };
   await mounted(folder.path);
-  const restore = (source: () => AsyncIterable<Buffer> = read) => restoreFolder(folder, join(work, 'storage/notebook-dir'), 'id', source);
+  const ids = await translateAccounts({ settings: {} }, folder);
+  const restore = (source: () => AsyncIterable<Buffer> = read) => restoreFolder(folder, join(work, 'storage/notebook-dir'), 'id', source, ids);
   sh('echo mine > b/y');
   await assert.rejects(restore(), /is not empty: it has "y"/);
   assert.equal(readFileSync(join(folder.path, 'y'), 'utf8'), 'mine\n');
@@ -283,4 +287,69 @@ test('a backup of the folder restores into an empty folder of another owner, or 
   await finishFolderRestore(folder, 'id');
   assert.equal(listing('b'), listing('a'));
   assert.equal(sh('find b ! -uid 42000'), '');
+});
+
+const withAttributes = (script: string): readonly string[] => sh(`${attributesFunction}; umask 022; ${script}`).trim().split('\n');
+
+/** Restores a backup into the new folders `b` and `rest`, and resolves to the warnings. */
+async function restoreElsewhere(bytes: Buffer, folderAccounts?: FolderAccounts): Promise<readonly string[]> {
+  sh('mkdir rest; umount storage/notebook-dir');
+  const { notebookDir: folder = assert.fail('no folder') } = await mounted(userFolder('b', 42000, 42000));
+  const ids = await translateAccounts({ settings: { 'notebook-dir': '/a' }, ...(folderAccounts && { folderAccounts }) }, folder);
+  const attempt = async (): Promise<readonly string[]> => {
+    const read = () => Readable.from([bytes]);
+    await restoreShare(join(work, 'rest'), 'id', read, { hasNotebooks: false, adapt: (copy) => translateHistory(copy, ids) });
+    return restoreFolder(folder, join(work, 'storage/notebook-dir'), 'id', read, ids);
+  };
+  const warnings = await attempt();
+  await attempt();
+  await finishFolderRestore(folder, 'id');
+  return warnings;
+}
+
+test("a restore maps a folder's accounts by name, and grants nothing to an unknown one", async () => {
+  await mounted(userFolder('a'));
+  // Debian has the users daemon (1) and bin (2), and the groups staff (50), games (60) and users (100).
+  withAttributes(`mkdir -p scratch/.regent share/.jupyter/versions; cd a; mkdir team gone
+    touch team/older acl denied nameless others program secret; ln others link; chown -R ${uid}:${gid} .
+    chgrp 50 team; chgrp 60 gone secret; chown 1:50 others program; chown 43000:43000 nameless
+    chmod 2770 team gone; chmod 640 others secret; chmod 664 nameless; chmod 6755 program
+    for each in . team; do attributes set $each default=u::7,g::5,g:50:7,g:60:7,m::7,o::0; done
+    attributes set . user.top=1 acl=u::7,g::5,g:50:7,m::7,o::5
+    attributes set acl user.origin=survey acl=u::4,u:1:6,u:2:4,u:43000:6,g::0,g:50:6,g:60:6,m::6,o::0
+    attributes set denied acl=u::6,g::4,g:60:0,m::4,o::4
+    cd ../share/.jupyter/versions; touch deleted; attributes set deleted user.regent.access=640:1:2100000050::
+    echo '{"put":[{"access":"640:1:2100000060::"},{"access":""}]}' > index.jsonl`);
+  assert.deepEqual(await readFolderAccounts(join(clusterPaths(name).state, 'key'), assert.fail), {
+    folderAccounts: { users: { 1: 'daemon', 2: 'bin' }, groups: { 2_100_000_050: 'staff', 2_100_000_060: 'games' } },
+  });
+
+  // On the other host, the same numbers have other names.
+  const accounts = { users: { 1: 'bin', 2: 'daemon' }, groups: { 2_100_000_050: 'users', 2_100_000_060: 'regent-test-gone' } };
+  const warnings = await restoreElsewhere(archive(), accounts);
+  assert.deepEqual(withAttributes('cd b; attributes show . $(ls -A) team/older'), [
+    '. 42000:42000 775 acl=u::7,g::5,g:100:7,m::7,o::5 default=u::7,g::5,g:100:7,m::7,o::0 user.top=1',
+    'acl 42000:42000 460 acl=u::4,u:1:4,u:2:6,g::0,g:100:6,m::6,o::0 user.origin=survey',
+    'denied 42000:42000 640 acl=u::6,g::4,m::4,o::0',
+    'gone 42000:42000 700',
+    'link 2:100 640',
+    'nameless 42000:42000 644',
+    'others 2:100 640',
+    'program 2:100 755',
+    'secret 42000:42000 600',
+    'team 42000:100 2770 default=u::7,g::5,g:100:7,m::7,o::0',
+    'team/older 42000:42000 644',
+  ]);
+  assert.match(warnings.join(), /lost their access to 7 of the files. This host lacks the group "regent-test-gone"\.$/);
+  assert.deepEqual(withAttributes('cd rest/.jupyter/versions; attributes show deleted; cat index.jsonl'), [
+    'deleted 0:0 644 user.regent.access=640:2:2100000100::',
+    '{"put":[{"access":"600:2:1000::"},{"access":""}]}',
+  ]);
+});
+
+test("a restore without names, as from 0.6.0, gives all files the folder's owner and group, and keeps their modes", async () => {
+  await mounted(userFolder('a'));
+  sh('mkdir -p scratch/.regent share a/team; touch a/team/a; chown -R 1:50 a/team; chmod 2770 a/team; chmod 660 a/team/a');
+  assert.deepEqual(await restoreElsewhere(archive()), []);
+  assert.deepEqual(withAttributes('cd b; attributes show team team/a'), ['team 42000:42000 2770', 'team/a 42000:42000 660']);
 });

@@ -32,3 +32,6 @@ export function archiver(share: string, { isMounted = true, wrapper = '' } = {})
 export function archiveOf(...given: Parameters<typeof archiver>): Buffer {
   return execFileSync('unshare', archiver(...given), { maxBuffer: Infinity, stdio: 'pipe' });
 }
+
+/** Defines the shell function `attributes`, which runs attributes.py. */
+export const attributesFunction = `attributes() { python3 -IBS ${join(import.meta.dirname, 'attributes.py')} "$@"; }`;

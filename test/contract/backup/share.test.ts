@@ -1,6 +1,6 @@
 /** Archiving and restoring a share, with the real GNU tar. */
 import assert from 'node:assert/strict';
-import { execFileSync, spawn } from 'node:child_process';
+import { execFileSync, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { appendFileSync, chownSync, mkdirSync, readdirSync, readFileSync, renameSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -8,7 +8,7 @@ import { Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { test } from 'node:test';
 import { finishShareRestore, restoreShare } from '../../../src/adapters/backup/restore-share.ts';
-import { archiveOf, archiver, newFolder, sampleFiles } from './fixtures.ts';
+import { archiveOf, archiver, attributesFunction, newFolder, sampleFiles } from './fixtures.ts';
 
 const original = newFolder();
 const outside = newFolder();
@@ -33,6 +33,40 @@ test('a restored share has the same files and metadata, and only the new etcd sn
   assert.deepEqual(readdirSync(join(share, '.regent'), { recursive: true }), ['snapshots', 'snapshots/new.db']);
   assert.equal(statSync(share).uid, 1000);
   assert.ok(!archive.includes('outside the share'));
+});
+
+const sh = (cwd: string, script: string): string =>
+  execFileSync('bash', ['-ec', `${attributesFunction}; ${script}`], { cwd, encoding: 'utf8', stdio: 'pipe' });
+
+test('user attributes and ACLs are restored, and a file system without them gets the files and a warning', async (t) => {
+  const [source, share, plain] = [newFolder(), newFolder(), newFolder()];
+  const acl = 'u::7,u:1234:6,g::4,g:5678:7,m::7,o::0';
+  sh(
+    source,
+    `mkdir team; touch team/older empty $'two\\nlines'; echo x > fixed; ln -s ../fixed team/link
+    for each in . team; do attributes set $each user.a=1 acl=${acl} default=${acl}; done
+    for each in empty fixed two*; do attributes set "$each" user.origin=$'a\\n\\xff' user.empty= acl=${acl}; done; chmod 444 fixed`,
+  );
+  const show = (folder: string): string => sh(folder, 'attributes show . * team/older');
+  const expected = show(source);
+  sh(source, 'attributes set fixed trusted.internal=1');
+  const bytes = archiveOf(source);
+  const warnings = await restore(share, bytes);
+  assert.deepEqual([show(share), warnings], [expected, []]);
+
+  sh(plain, 'mount -t ramfs test .');
+  t.after(() => execFileSync('umount', [plain]));
+  assert.match((await restore(plain, bytes)).toSorted().join(), /cannot store the ACLs .*not supported.*cannot store the extended attributes/);
+  assert.equal(readFileSync(join(plain, 'fixed'), 'utf8'), 'x\n');
+});
+
+test('a file system without attributes is backed up silently, and unreadable ones are a warning', () => {
+  const share = newFolder();
+  sh(share, 'mkdir team; echo x > team/a; attributes set team/a user.a=1');
+  const warningsWith = (fault: string): string =>
+    String(spawnSync('unshare', archiver(share, { wrapper: `strace -fo /dev/null --inject=${fault}` })).stderr);
+  assert.equal(warningsWith('flistxattr,llistxattr:error=EOPNOTSUPP'), '[]\n');
+  assert.match(warningsWith('fgetxattr:error=EIO'), /^\[.*team\/a is in the backup without all of its attributes and ACLs: Input/);
 });
 
 test('a restore resumes after any step, and the share is not backed up until it has finished', async () => {

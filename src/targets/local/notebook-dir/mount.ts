@@ -4,6 +4,7 @@
  */
 import { chmodSync, existsSync, mkdirSync, rmSync, statSync, writeFileSync, type BigIntStats } from 'node:fs';
 import { join } from 'node:path';
+import { containerGroups, idMaps } from '../../../domain/containers/id-map.ts';
 import { MachineError } from '../../../domain/errors.ts';
 import { hint } from '../../../domain/hint.ts';
 import { minFreeMib } from '../../../domain/monitoring/host-health.ts';
@@ -14,7 +15,6 @@ import { tryCommand, type CommandResult } from '../../../util/process.ts';
 import type { LocalAgent, LocalCluster, NotebookDir } from '../description.ts';
 import { isMountPoint, mounts } from '../mounts.ts';
 import { collidingPaths, linkedPaths } from './host-paths.ts';
-import { containerGroups, idMaps } from './id-map.ts';
 
 export const identityOf = ({ dev, ino }: BigIntStats): string => `${dev}:${ino}`;
 

@@ -1,6 +1,7 @@
 /** Restores a backup as a local cluster. No daemon starts until the files, the etcd snapshot and the secrets are in place. */
 import { existsSync, mkdirSync, readdirSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { translateAccounts, translateHistory } from '../../../adapters/backup/folder-accounts.ts';
 import { archiveNotebooks, finishFolderRestore, requireEmptyFolder, restoreFolder } from '../../../adapters/backup/restore-folder.ts';
 import { finishShareRestore } from '../../../adapters/backup/restore-share.ts';
 import { importSecrets } from '../../../adapters/backup/stored-secrets.ts';
@@ -151,11 +152,14 @@ async function restoreData(job: RestoreJob, cluster: LocalCluster, step: Restore
     // In the backup of a share, hard links may cross the border of the notebooks, so it can only be extracted whole.
     const isSplit = folder !== undefined && 'notebook-dir' in job.manifest.settings;
     unlinkNotebooks(share);
-    await restoreFiles(job, share, output, bricks, !isSplit);
-    if (folder !== undefined)
+    if (folder === undefined) await restoreFiles(job, share, output, { bricks });
+    else {
+      const ids = await translateAccounts(job.manifest, folder);
+      await restoreFiles(job, share, output, { bricks, hasNotebooks: !isSplit, adapt: (copy) => translateHistory(copy, ids) });
       await withArchive(job, 'notebook folder', output, (archive) =>
-        restoreFolder(folder, notebookMountOf(agent), job.backup.id, isSplit ? archive : () => archiveNotebooks(share)),
+        restoreFolder(folder, notebookMountOf(agent), job.backup.id, isSplit ? archive : () => archiveNotebooks(share), ids),
       );
+    }
     for (const note of arrangeNotebooks(cluster)) warn(output, note);
     recordStep(job, 'cleanup', folder?.given);
   }

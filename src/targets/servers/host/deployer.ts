@@ -195,10 +195,12 @@ export class Deployer {
     return (await import('./build.ts')).buildArtifacts(this.#paths, packages, this.#run);
   }
 
-  /** Appends to the backup's archive. `null` confirms that it is complete and verified. */
-  async restoreFiles(backupId: string, base64: string | null): Promise<void> {
+  /** Appends to the backup's archive. `null` confirms that it is complete and verified, and resolves to warnings. */
+  async restoreFiles(backupId: string, base64: string | null): Promise<readonly string[]> {
     this.#restore ??= new (await import('./share-restore.ts')).ShareRestore(this.#context(), backupId);
-    await (base64 === null ? this.#restore.end() : this.#restore.write(Buffer.from(base64, 'base64')));
+    if (base64 === null) return this.#restore.end();
+    await this.#restore.write(Buffer.from(base64, 'base64'));
+    return [];
   }
 
   async finishRestore(secrets: Secrets): Promise<void> {

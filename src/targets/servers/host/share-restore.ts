@@ -14,11 +14,11 @@ const shareOf = ({ deployment, paths }: Placement): string => join(settingsOf(de
 
 export class ShareRestore {
   readonly #archive = new PassThrough();
-  readonly #restored: Promise<void>;
+  readonly #restored: Promise<readonly string[]>;
 
   constructor(placement: Placement, backupId: string) {
     // A resumed restore may finish without reading the archive.
-    this.#restored = restoreShare(shareOf(placement), backupId, () => this.#archive, [placement.paths.data]).finally(() =>
+    this.#restored = restoreShare(shareOf(placement), backupId, () => this.#archive, { bricks: [placement.paths.data] }).finally(() =>
       this.#archive.resume(),
     );
     // The next call reports a failure.
@@ -29,7 +29,8 @@ export class ShareRestore {
     if (!this.#archive.write(chunk)) await Promise.race([this.#restored, once(this.#archive, 'drain').catch(() => this.#restored)]);
   }
 
-  end(): Promise<void> {
+  /** Resolves to warnings. */
+  end(): Promise<readonly string[]> {
     this.#archive.end();
     return this.#restored;
   }

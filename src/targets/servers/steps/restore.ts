@@ -15,7 +15,7 @@ export async function loadBackup(session: Session): Promise<void> {
       await server.call('restoreFiles', backup.id, batch.toString('base64'));
       onDetail(`restored ${Math.round((sentBytes += batch.length) / 2 ** 20)} MiB`);
     }
-    await server.call('restoreFiles', backup.id, null);
+    session.report.notes.push(...(await server.call('restoreFiles', backup.id, null)));
     await session.commit({ restore: { backupId: backup.id, step: 'secrets' } });
   }
   if (session.record.restore?.step === 'secrets') {

@@ -28,6 +28,10 @@ TAR_OPTIONS = (
     "--verbose",
     "--quoting-style=escape",
     "--numeric-owner",
+    # As attributes, ACLs have numeric ids. --acls would store the names of the container's accounts.
+    "--xattrs",
+    "--xattrs-include=user.*",
+    "--xattrs-include=system.posix_acl_*",
     "--sparse",
     "--hole-detection=raw",
     # Unchanged files must yield identical bytes, so that restic deduplicates them.
@@ -47,6 +51,10 @@ HISTORY_CHANGED = re.compile(
     r"tar: \./\.jupyter/(?:versions|jobs)/.*: "
     r"(?:file changed as we read it|(?<!/index\.jsonl: )(?P<gone>Cannot \w+: (?:Stale file handle|No such file or directory)))"
 )
+# This has only the last part of the path, and precedes the line with the member's name.
+ATTRIBUTES_UNREAD = re.compile(r"tar: .*: Warning: Cannot [fl](?:list|get)xattr(?:at)?: ([^:]*)")
+# The file system has no attributes, or the file has just been deleted or replaced.
+NO_ATTRIBUTES = ("Operation not supported", "No such file or directory", "Stale file handle")
 FAILURE_SUMMARY = "tar: Exiting with failure status due to previous errors"
 
 
@@ -125,6 +133,7 @@ def write_archive(scratch: str, notebook_dir: str = NOTEBOOK_DIR) -> list[str]:
     warnings: list[str] = []
     error = ""
     latest = ""
+    attribute_error = ""
     has_missed_version = False
     packages = PackageCheck()
     environment = {"PATH": os.defpath, "LC_ALL": "C.UTF-8"}
@@ -133,9 +142,14 @@ def write_archive(scratch: str, notebook_dir: str = NOTEBOOK_DIR) -> list[str]:
             if not line.startswith("tar: "):
                 latest = line
                 packages.note_archived(line)
+                if attribute_error:
+                    warnings.append(f"{line[2:200]} is in the backup without all of its attributes and ACLs: {attribute_error}")
+                    attribute_error = ""
                 # tar archives such a path, but cannot extract it.
                 if len(unescape(line)) >= PATH_MAX:
                     error = f"a path is too long to be restored: {line[:100]}"
+            elif unread := ATTRIBUTES_UNREAD.fullmatch(line):
+                attribute_error = attribute_error if unread[1] in NO_ATTRIBUTES else unread[1]
             elif history := HISTORY_CHANGED.fullmatch(line):
                 has_missed_version |= bool(history["gone"])
             elif line == FAILURE_SUMMARY and has_missed_version:

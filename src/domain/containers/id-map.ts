@@ -1,11 +1,22 @@
 /**
- * How the host's user and group ids appear in the folder's mount. Both maps cover every id, because not even root can back up a file of an
- * unmapped owner.
+ * How the host's user and group ids appear in the notebook folder's mount. Both maps cover every id, because not even root can back up a
+ * file of an unmapped owner.
  */
-import type { HostGroup, NotebookDir } from '../description.ts';
+
+interface Group {
+  readonly name: string;
+  readonly gid: number;
+}
+
+/** The host's ids of a notebook folder. Without `groups`, no gid is shifted. */
+export interface FolderIds {
+  readonly uid: number;
+  readonly gid: number;
+  readonly groups?: readonly Group[];
+}
 
 /** The uid and gid of the containers' user. */
-const containerId = 1_000;
+export const containerId = 1_000;
 const idCount = 2 ** 32 - 1;
 /**
  * The gids below `shiftedGids` appear with `gidOffset` added, above the ranges that SSSD and systemd allocate. The owner's groups therefore
@@ -26,8 +37,20 @@ function shift(gid: number): number {
   return isShifted(gid - gidOffset) ? gid - gidOffset : gid;
 }
 
+export type AccountKind = 'users' | 'groups';
+
+export function idInContainer({ uid, gid, groups }: FolderIds, kind: AccountKind, id: number): number {
+  if (kind === 'users') return swapWithContainerId(id, uid);
+  return groups === undefined ? swapWithContainerId(id, gid) : shift(swapWithContainerId(id, gid));
+}
+
+/** Reverses `idInContainer`. The swap and the shift each undo themselves. */
+export function idOnHost({ uid, gid, groups }: FolderIds, kind: AccountKind, id: number): number {
+  return kind === 'users' ? swapWithContainerId(id, uid) : swapWithContainerId(groups === undefined ? id : shift(id), gid);
+}
+
 /** Returns the owner's groups with the gids that containers see. It omits any that could be a group of the image, such as root. */
-export function containerGroups({ gid: own, groups = [] }: NotebookDir): readonly HostGroup[] {
+export function containerGroups({ gid: own, groups = [] }: FolderIds): readonly Group[] {
   return groups.map(({ name, gid }) => ({ name, gid: shift(swapWithContainerId(gid, own)) })).filter(({ gid }) => gid >= shiftedGids);
 }
 
@@ -38,11 +61,11 @@ function formatMap(map: (id: number) => number, boundaries: readonly number[]): 
 }
 
 /** Returns the uid map and the gid map. Both are empty for a folder of 1000:1000 whose groups are not mapped. */
-export function idMaps({ uid, gid, groups }: NotebookDir): readonly [string, string] {
+export function idMaps(folder: FolderIds): readonly [string, string] {
+  const { uid, gid, groups } = folder;
   if (uid === containerId && gid === containerId && groups === undefined) return ['', ''];
-  const mapGid = (id: number): number => (groups === undefined ? swapWithContainerId(id, gid) : shift(swapWithContainerId(id, gid)));
   return [
-    formatMap((id) => swapWithContainerId(id, uid), [uid]),
-    formatMap(mapGid, [gid, shiftedGids, gidOffset, gidOffset + containerId, gidOffset + shiftedGids]),
+    formatMap((id) => idInContainer(folder, 'users', id), [uid]),
+    formatMap((id) => idInContainer(folder, 'groups', id), [gid, shiftedGids, gidOffset, gidOffset + containerId, gidOffset + shiftedGids]),
   ];
 }
