@@ -62,6 +62,7 @@ class Translation:
     def __init__(self, text: str) -> None:
         given = json.loads(text)
         self.ignores_owners: bool = given.get("ignoresOwners", False)
+        self.inherits_acl: bool = given.get("inheritsAcl", False)
         self.ids: dict[tuple[int, int], int] = {
             (tag, int(old)): new
             for tag, kind in ((NAMED_USER, "users"), (NAMED_GROUP, "groups"))
@@ -112,7 +113,7 @@ def read_attribute(path: str, name: str) -> bytes:
     try:
         return os.getxattr(path, name, follow_symlinks=False)
     except OSError as error:
-        if error.errno not in (errno.ENODATA, errno.ENOTSUP, errno.ENOENT, errno.ENOTDIR):
+        if error.errno not in (errno.ENODATA, errno.ENOTSUP):
             raise
         return b""
 
@@ -128,13 +129,12 @@ def write_acls(path: str, acl: Acl, default_acl: Acl) -> None:
             os.setxattr(path, name, format_acl(entries))
 
 
-def walk() -> Iterator[tuple[str, os.stat_result]]:
+def walk(*ignored: type[OSError]) -> Iterator[tuple[str, os.stat_result]]:
     """Yields each inode of the working directory once, because a second translation would give it to yet another account."""
     pending = ["."]
     linked: set[int] = set()
     while pending:
-        # A folder that is in use changes meanwhile.
-        with suppress(FileNotFoundError, NotADirectoryError):
+        with suppress(*ignored):
             status = os.lstat(path := pending.pop())
             if stat.S_ISDIR(status.st_mode):
                 pending += (f"{path}/{name}" for name in os.listdir(path))
@@ -146,7 +146,11 @@ def walk() -> Iterator[tuple[str, os.stat_result]]:
 
 
 def list_ids() -> None:
-    found = {account for path, status in walk() for account in read_access(path, status).accounts()}
+    """Skips what it cannot read. The archive has just been written, so such an entry has changed since."""
+    found: set[tuple[int, int]] = set()
+    for path, status in walk(OSError):
+        with suppress(OSError):
+            found |= read_access(path, status).accounts()
     users, groups = (sorted(number for tag, number in found if tag == wanted) for wanted in (NAMED_USER, NAMED_GROUP))
     print(json.dumps({"users": users, "groups": groups}))
 
@@ -159,6 +163,7 @@ def isolate() -> None:
 
 def translate(folder: str) -> None:
     translation = Translation(sys.stdin.read())
+    inherited = parse_acl(read_attribute(folder, DEFAULT_ACL)) if translation.inherits_acl else {}
     unknown = 0
     for path, status in walk():
         if stat.S_ISCHR(status.st_mode) or stat.S_ISBLK(status.st_mode):
@@ -167,7 +172,12 @@ def translate(folder: str) -> None:
         old = read_access(path, status)
         source = old._replace(uid=OWN_ID, gid=OWN_ID) if translation.ignores_owners or path == "." else old
         unknown += not source.accounts() <= translation.ids.keys()
-        if (new := translation.of_access(source, stat.S_ISDIR(status.st_mode))) != old:
+        is_folder = stat.S_ISDIR(status.st_mode)
+        new = translation.of_access(source, is_folder)
+        if path != "." and not (new.acl or new.default_acl):
+            # The chmod below limits the inherited entries to the file's mode.
+            new = new._replace(acl=inherited, default_acl=inherited if is_folder else {})
+        if new != old:
             os.lchown(path, new.uid, new.gid)
             if not stat.S_ISLNK(status.st_mode):
                 write_acls(path, new.acl, new.default_acl)

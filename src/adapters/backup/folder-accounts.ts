@@ -1,10 +1,11 @@
 /** Carries the accounts of a notebook folder's files to another host by name, because the same number may be another person there. */
+import { spawn } from 'node:child_process';
 import { dirname, join } from 'node:path';
 import { containerGroups, containerId, idInContainer, idOnHost, type AccountKind, type FolderIds } from '../../domain/containers/id-map.ts';
 import { MachineError, errorMessageOf } from '../../domain/errors.ts';
 import { notebookDirName } from '../../domain/mesos/task-info.ts';
 import { tryReadJson } from '../../util/files.ts';
-import { command, tryCommand } from '../../util/process.ts';
+import { resultOf, tryCommand } from '../../util/process.ts';
 import type { ClusterState, FolderAccounts } from './manifest.ts';
 
 /** For each id in an archive, the id with which the new folder's mount shows the same account. */
@@ -13,6 +14,8 @@ export interface IdTranslation extends Readonly<Record<AccountKind, Readonly<Rec
   readonly missing: readonly string[];
   /** Every file gets the folder's owner and group, and keeps its mode. */
   readonly ignoresOwners?: true;
+  /** A file without an ACL inherits the new folder's default ACL. */
+  readonly inheritsAcl?: true;
 }
 
 interface Description {
@@ -24,8 +27,12 @@ const noAccounts = { users: {}, groups: {} };
 const keyMissing = 2;
 
 /** Runs file_access.py, which describes the arguments. */
-export const fileAccess = (args: readonly string[], ids?: IdTranslation): Promise<string> =>
-  command('python3', ['-IBS', join(import.meta.dirname, 'file_access.py'), ...args], { input: JSON.stringify(ids), timeoutMs: Infinity });
+export async function fileAccess(args: readonly string[], ids?: IdTranslation, signal?: AbortSignal): Promise<string> {
+  const child = spawn('python3', ['-IBS', join(import.meta.dirname, 'file_access.py'), ...args], { signal });
+  const { exitCode, stdout, stderr } = await resultOf(child, { input: JSON.stringify(ids), timeoutMs: Infinity });
+  if (exitCode !== 0) throw new MachineError(`cannot read or set the files' owners and ACLs: ${stderr.trim().slice(-300)}`);
+  return stdout;
+}
 
 /** Returns those of the accounts that the host knows. It asks for each, because a directory service may not list them. */
 async function lookUp(kind: AccountKind, keys: readonly (string | number)[]): Promise<readonly { name: string; id: number }[]> {
@@ -36,7 +43,11 @@ async function lookUp(kind: AccountKind, keys: readonly (string | number)[]): Pr
 }
 
 /** Names the accounts in the notebook folder of the local cluster with this key file, if it has one. A failure is only a warning. */
-export async function readFolderAccounts(keyFile: string, warn: (message: string) => void): Promise<Pick<ClusterState, 'folderAccounts'>> {
+export async function readFolderAccounts(
+  keyFile: string,
+  warn: (message: string) => void,
+  signal?: AbortSignal,
+): Promise<Pick<ClusterState, 'folderAccounts'>> {
   const { notebookDir: folder, agents: [agent] = [] } = tryReadJson<Description>(join(dirname(keyFile), 'rig.json')) ?? {};
   if (folder === undefined || agent === undefined) return {};
   const namesOf = async (kind: AccountKind, ids: readonly number[]): Promise<FolderAccounts[AccountKind]> => {
@@ -44,11 +55,15 @@ export async function readFolderAccounts(keyFile: string, warn: (message: string
     return Object.fromEntries((await lookUp(kind, onHost)).map(({ name, id }) => [idInContainer(folder, kind, id), name]));
   };
   try {
-    const used = JSON.parse(await fileAccess(['list', join(agent.storageDir, notebookDirName)])) as Record<AccountKind, number[]>;
+    const used = JSON.parse(await fileAccess(['list', join(agent.storageDir, notebookDirName)], undefined, signal)) as Record<
+      AccountKind,
+      number[]
+    >;
     // The history may have the last file of one of the owner's groups.
     const groups = [...used.groups, ...containerGroups(folder).map(({ gid }) => gid)];
     return { folderAccounts: { users: await namesOf('users', used.users), groups: await namesOf('groups', groups) } };
   } catch (error) {
+    signal?.throwIfAborted();
     warn(`notebook-dir: a restore will give other accounts no access, because their names are unknown: ${errorMessageOf(error)}`);
     return { folderAccounts: noAccounts };
   }
@@ -60,7 +75,8 @@ export async function translateAccounts(
   folder: FolderIds,
 ): Promise<IdTranslation> {
   // The accounts of a share are not the host's, and releases up to 0.6.0 recorded no names.
-  if (folderAccounts === undefined) return { ...noAccounts, missing: [], ...('notebook-dir' in settings && { ignoresOwners: true }) };
+  if (folderAccounts === undefined)
+    return { ...noAccounts, missing: [], inheritsAcl: true, ...('notebook-dir' in settings && { ignoresOwners: true }) };
   const ids: Record<AccountKind, Record<string, number>> = { users: {}, groups: {} };
   const missing: string[] = [];
   for (const kind of ['users', 'groups'] as const) {

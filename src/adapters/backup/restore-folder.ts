@@ -9,7 +9,7 @@ import { closeSync, constants, existsSync, fstatSync, lstatSync, mkdirSync, open
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { RegentError } from '../../domain/errors.ts';
-import { attempt } from '../../util/attempt.ts';
+import { attempt, succeeds } from '../../util/attempt.ts';
 import { fileAccess, type IdTranslation } from './folder-accounts.ts';
 import { moveEntries, notebooksMember } from './restore-share.ts';
 import { extract, pack } from './tar.ts';
@@ -59,8 +59,14 @@ export async function restoreFolder(
     mkdirSync(incoming, 0o700);
     using staging = openStaging(incoming);
     if (staging === null || readdirSync(staging.path).length > 0)
-      throw new RegentError('REGENT_RESTORE_FAILED', `another program changes "${folder.path}"`, { next: 'Stop it, and repeat the command.' });
-    warnings = await stage(archive(), staging.path, { path: folder.path, mount }, ids);
+      throw new RegentError('REGENT_RESTORE_FAILED', `another program changes "${folder.path}"`, {
+        next: 'Stop it, and repeat the command.',
+      });
+    warnings = await stage(archive(), staging.path, { path: folder.path, mount }, ids).catch(async (error: unknown) => {
+      // The folder's owner could not delete it.
+      await succeeds(removeStaging(folder, incomingName(backupId)));
+      throw error;
+    });
     await run('sync', ['--file-system', mount]);
     renameSync(incoming, verified);
   }
@@ -107,7 +113,8 @@ function openStaging(path: string): (Disposable & { readonly path: string }) | n
   const descriptor = attempt(() => openSync(path, constants.O_DIRECTORY | constants.O_NOFOLLOW));
   if (descriptor === null) return null;
   const { uid, mode } = fstatSync(descriptor);
-  if (uid === 0 && (mode & 0o077) === 0) return { path: `/proc/${process.pid}/fd/${descriptor}`, [Symbol.dispose]: () => closeSync(descriptor) };
+  if (uid === 0 && (mode & 0o077) === 0)
+    return { path: `/proc/${process.pid}/fd/${descriptor}`, [Symbol.dispose]: () => closeSync(descriptor) };
   closeSync(descriptor);
   return null;
 }

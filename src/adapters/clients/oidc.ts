@@ -34,12 +34,7 @@ export class UnreachableError extends Error {}
 
 const clientErrors = new Set(['invalid_client', 'unauthorized_client']);
 /** These errors concern the provider or Regent's registration there, and say nothing about a user. */
-const impersonalErrors = new Set([
-  ...clientErrors,
-  'unsupported_grant_type',
-  'server_error',
-  'temporarily_unavailable',
-]);
+const impersonalErrors = new Set([...clientErrors, 'unsupported_grant_type', 'server_error', 'temporarily_unavailable']);
 /** Status 401 means that the client failed to authenticate (RFC 6749, 5.2), but some providers also send it with these errors. */
 const grantErrors = new Set(['invalid_grant', 'token_inactive']);
 const timeoutSeconds = 10;
@@ -171,12 +166,23 @@ export async function recheckUser(provider: Provider, oidc: OidcClient, refreshT
     const code = error instanceof client.ResponseBodyError ? error.error : '';
     const mayConcernUser = tokens !== undefined || (code !== '' && !impersonalErrors.has(code));
     if (tokens === undefined && (clientErrors.has(code) || (status === 401 && !grantErrors.has(code))))
-      return { failure: reason, isClientRejected: true, isAmbiguous: mayConcernUser };
+      return {
+        failure: reason,
+        isClientRejected: code === 'invalid_client' || !(await acceptsClient(provider)),
+        isAmbiguous: mayConcernUser,
+      };
     return mayConcernUser && [400, 401, 403].includes(status)
       ? { refusal: reason }
       : { refreshToken: tokens?.refresh_token, failure: reason, isAmbiguous: status === 500 };
   }
 }
+
+/** Asks with a token of no user. A provider that blames the token has authenticated the client. */
+const acceptsClient = (provider: Provider): Promise<boolean> =>
+  client.refreshTokenGrant(provider, client.randomState()).then(
+    () => true,
+    (error: unknown) => error instanceof client.ResponseBodyError && grantErrors.has(error.error),
+  );
 
 /** The fields in which openid-client and fetch report details. The cause may be an error, a response or a list of challenges. */
 interface Failure {

@@ -72,11 +72,7 @@ export async function readNotifyConfig(file: string, site?: SiteProxy): Promise<
  * @throws {UsageError} if it is invalid
  */
 export async function parseNotifyConfig(text: string, site: SiteProxy = {}): Promise<NotifyConfig> {
-  const top = fieldsOf(
-    await parseSecretYaml(text, refuse),
-    'the file',
-    ['webhook', 'mail', 'jupyter-url', 'proxy', 'ca'],
-  );
+  const top = fieldsOf(await parseSecretYaml(text, refuse), 'the file', ['webhook', 'mail', 'jupyter-url', 'proxy', 'ca']);
   const optionalUrl = (key: 'proxy' | 'jupyter-url'): URL | undefined => (key in top ? urlOf(top[key], key, 'http') : undefined);
   const proxy = optionalUrl('proxy');
   const ca = top.ca === undefined ? undefined : textOf(top.ca, 'ca');

@@ -49,7 +49,7 @@ export async function takeBackup(
     }
   };
   const repository = fence(new BackupRepository(access, signal), daemon.store, ['list', 'readManifest', 'readArchive']);
-  const backup = await repository.save(identityOf(daemon), archive, () => readState(daemon, warn), { mustExist });
+  const backup = await repository.save(identityOf(daemon), archive, () => readState(daemon, warn, signal), { mustExist });
   try {
     const ids = await repository.expire(backup, access.location === settings.backupRepository ? String(settings.backupKeep) : 'all');
     if (ids.length > 0) daemon.emit(createEvent('backup.expired', { ids }));
@@ -59,13 +59,13 @@ export async function takeBackup(
   return { ...backup, warnings: [...warnings] };
 }
 
-async function readState(daemon: DaemonContext, warn: (message: string) => void): Promise<ClusterState> {
+async function readState(daemon: DaemonContext, warn: (message: string) => void, signal: AbortSignal): Promise<ClusterState> {
   const { settings } = daemon;
   const servers = infraEtcdFrom(settings.infraEtcd, settings);
   const secrets = await exportSecrets({ servers, clusterName: settings.name, keyFile: settings.keyFile });
   return {
     ...readHostFiles({ ...settings, ...changedAtRunTime(daemon.status()) }, warn, settings.readDeployed?.()),
-    ...(await readFolderAccounts(settings.keyFile, warn)),
+    ...(await readFolderAccounts(settings.keyFile, warn, signal)),
     secrets: Object.fromEntries(Object.entries(secrets).filter(([name]) => name !== historySecret && name !== failoversSecret)),
   };
 }

@@ -1,5 +1,5 @@
 /** Chooses a cluster's own networks. They hide the site's servers at the same addresses from the containers. */
-import { contains, overlaps, parseNetwork, type Network } from '../../util/ipv4.ts';
+import { contains, overlaps, parseNetwork, toNumber, type Network } from '../../util/ipv4.ts';
 
 /** An address or a network that an entry of `egress` names or resolves to. */
 export interface ListedNetwork extends Network {
@@ -14,6 +14,9 @@ export interface OwnNetwork {
   readonly remedy: string;
 }
 
+/** Docker takes this network when it is installed. */
+const dockerBridge = { base: toNumber('172.17.0.0'), bits: 16 };
+
 const range = (first: number, from: number, to: number): number[] =>
   Array.from({ length: to - from + 1 }, (_, k) => first * 2 ** 24 + (from + k) * 2 ** 16);
 
@@ -26,7 +29,7 @@ const range = (first: number, from: number, to: number): number[] =>
 export function chooseNet(taken: readonly Network[], first: number, bits: number, avoided: readonly Network[] = []): Network | null {
   const starts = [...range(10, first, 254), ...range(172, 16, 31), ...range(192, 168, 168), ...range(100, 64, 127)];
   let candidates = starts.map((base) => ({ base, bits })).filter((net) => !taken.some((other) => overlaps(other, net)));
-  for (const other of avoided.toSorted((a, b) => b.bits - a.bits)) {
+  for (const other of [dockerBridge, ...avoided].toSorted((a, b) => b.bits - a.bits)) {
     const rest = candidates.filter((net) => !overlaps(other, net));
     if (rest.length > 0) candidates = rest;
   }

@@ -70,8 +70,7 @@ export function applyRecheck(logins: Logins, checked: Account, result: Recheck, 
   const { sso } = account;
   const { profile, refusal, refreshToken = sso.grant?.refreshToken ?? null } = result;
   const isRenamed = profile != null && (profile.subject !== sso.subject || ssoName(logins, profile) !== account.name);
-  if (refusal !== undefined || isRenamed)
-    return withAccount(logins, suspended(account, stamp));
+  if (refusal !== undefined || isRenamed) return withAccount(logins, suspended(account, stamp));
   // For a login from before the setting, the limit starts now.
   const grant = { refreshToken, signedOnMs: sso.grant?.signedOnMs ?? nowMs, failingSinceMs: result.failingSinceMs };
   const renewed = withAccount(logins, { ...account, sso: { ...sso, grant } });

@@ -102,18 +102,11 @@ export function warnOfRestoredState({ secrets }: Manifest, output: Output): void
     warn(output, 'any jobs are paused, because the original cluster may still run them. See `./regent jobs list`, and resume them');
 }
 
-export function restoreFiles(
-  job: RestoreJob,
-  share: string,
-  output: Output,
-  options: ShareOptions = {},
-): Promise<void> {
+export function restoreFiles(job: RestoreJob, share: string, output: Output, options: ShareOptions = {}): Promise<void> {
   const folder = job.manifest.settings['notebook-dir'];
   if (folder !== undefined && options.hasNotebooks !== false)
     warn(output, `the notebooks from "${folder}" go to the share, because no empty folder is named with --notebook-dir`);
-  return withArchive(job, 'files and etcd snapshot', output, (archive) =>
-    restoreShare(share, job.backup.id, archive, options),
-  );
+  return withArchive(job, 'files and etcd snapshot', output, (archive) => restoreShare(share, job.backup.id, archive, options));
 }
 
 /** Runs a phase that reads the backup's archive, and shows its progress and its warnings. */

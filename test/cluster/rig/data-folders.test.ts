@@ -53,7 +53,15 @@ function choose(entries: readonly string[], values = {}) {
 async function show(...entries: readonly string[]): Promise<void> {
   replaceFile(recordFile(home()), JSON.stringify(await choose(entries)));
   const [program = '', ...args] = dataProgram(installationRoot, home(), [join(work, 'run/local'), join(work, 'run/server')]).command;
-  service ??= spawn(program, args.toSpliced(args.findIndex((arg) => arg.endsWith('.py')), 0, ...mocks), { stdio: ['ignore', 'ignore', 'inherit'] });
+  service ??= spawn(
+    program,
+    args.toSpliced(
+      args.findIndex((arg) => arg.endsWith('.py')),
+      0,
+      ...mocks,
+    ),
+    { stdio: ['ignore', 'ignore', 'inherit'] },
+  );
   await until('the folders are settled', () => isSettled(home()), 20_000, 100);
 }
 
@@ -153,7 +161,9 @@ test('a folder without access is refused with advice that fits its file system',
       mount --bind ${work}/table /proc/$$/mountinfo; exec setpriv --bounding-set=-dac_override,-dac_read_search --inh-caps=-all "$@"`;
     const program = [process.execPath, join(installationRoot, 'src/targets/data-folders/check-main.ts')];
     const input = JSON.stringify({ entry: join(work, 'mnt', path), settings: readSettings([]) });
-    const { message = 'accepted', next = '' } = JSON.parse(await command('unshare', ['-m', 'sh', '-ec', script, 'sh', ...program], { input }));
+    const { message = 'accepted', next = '' } = JSON.parse(
+      await command('unshare', ['-m', 'sh', '-ec', script, 'sh', ...program], { input }),
+    );
     return `${message}. ${next}`;
   };
   await sh('ln -s team/data mnt/link');

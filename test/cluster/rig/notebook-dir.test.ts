@@ -271,7 +271,8 @@ test('a backup of the folder restores into an empty folder of another owner, or 
   const folder = { path: userFolder('b', 42000, 42000), uid: 42000, gid: 42000 };
   await mounted(folder.path);
   const ids = await translateAccounts({ settings: {} }, folder);
-  const restore = (source: () => AsyncIterable<Buffer> = read) => restoreFolder(folder, join(work, 'storage/notebook-dir'), 'id', source, ids);
+  const restore = (source: () => AsyncIterable<Buffer> = read) =>
+    restoreFolder(folder, join(work, 'storage/notebook-dir'), 'id', source, ids);
   sh('echo mine > b/y');
   await assert.rejects(restore(), /is not empty: it has "y"/);
   assert.equal(readFileSync(join(folder.path, 'y'), 'utf8'), 'mine\n');
@@ -280,6 +281,8 @@ test('a backup of the folder restores into an empty folder of another owner, or 
     restore(() => Readable.from([bytes.subarray(0, 2_000)])),
     /cannot write the files/,
   );
+  assert.deepEqual(readdirSync(folder.path), []);
+  sh('mkdir -m 700 b/.regent-restore-id.incoming; mkdir b/.regent-restore-id.incoming/archive');
   sh('ln whole/notebooks/y whole/home/linked');
   await restore(() => archiveNotebooks(join(work, 'whole')));
   await restore();
@@ -311,7 +314,7 @@ test("a restore maps a folder's accounts by name, and grants nothing to an unkno
   await mounted(userFolder('a'));
   // Debian has the users daemon (1) and bin (2), and the groups staff (50), games (60) and users (100).
   withAttributes(`mkdir -p scratch/.regent share/.jupyter/versions; cd a; mkdir team gone
-    touch team/older acl denied nameless others program secret; ln others link; chown -R ${uid}:${gid} .
+    touch .~upload-${'0a'.repeat(12)} team/older acl denied nameless others program secret; ln others link; chown -R ${uid}:${gid} .
     chgrp 50 team; chgrp 60 gone secret; chown 1:50 others program; chown 43000:43000 nameless
     chmod 2770 team gone; chmod 640 others secret; chmod 664 nameless; chmod 6755 program
     for each in . team; do attributes set $each default=u::7,g::5,g:50:7,g:60:7,m::7,o::0; done
@@ -347,9 +350,13 @@ test("a restore maps a folder's accounts by name, and grants nothing to an unkno
   ]);
 });
 
-test("a restore without names, as from 0.6.0, gives all files the folder's owner and group, and keeps their modes", async () => {
+test("a restore without names, as from 0.6.0, gives all files the folder's owner, group and default ACL, and keeps their modes", async () => {
   await mounted(userFolder('a'));
   sh('mkdir -p scratch/.regent share a/team; touch a/team/a; chown -R 1:50 a/team; chmod 2770 a/team; chmod 660 a/team/a');
+  withAttributes('mkdir b; attributes set b default=u::7,g::5,g:100:7,m::7,o::0');
   assert.deepEqual(await restoreElsewhere(archive()), []);
-  assert.deepEqual(withAttributes('cd b; attributes show team team/a'), ['team 42000:42000 2770', 'team/a 42000:42000 660']);
+  assert.deepEqual(withAttributes('cd b; attributes show team team/a'), [
+    'team 42000:42000 2770 acl=u::7,g::5,g:100:7,m::7,o::0 default=u::7,g::5,g:100:7,m::7,o::0',
+    'team/a 42000:42000 660 acl=u::6,g::5,g:100:7,m::6,o::0',
+  ]);
 });

@@ -56,7 +56,10 @@ test('user attributes and ACLs are restored, and a file system without them gets
 
   sh(plain, 'mount -t ramfs test .');
   t.after(() => execFileSync('umount', [plain]));
-  assert.match((await restore(plain, bytes)).toSorted().join(), /cannot store the ACLs .*not supported.*cannot store the extended attributes/);
+  assert.match(
+    (await restore(plain, bytes)).toSorted().join(),
+    /cannot store the ACLs .*not supported.*cannot store the extended attributes/,
+  );
   assert.equal(readFileSync(join(plain, 'fixed'), 'utf8'), 'x\n');
 });
 

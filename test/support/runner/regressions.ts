@@ -9,7 +9,12 @@ const titlesByFile: Readonly<Record<string, readonly string[]>> = {
   'cluster/attacks/logins': ['attacks on logins'],
   'cluster/rig/data-folders': ['a later network mount is reported'],
   'cluster/rig/name-cache': ["reads another client's last write under a lock"],
-  'cluster/rig/notebook-dir': ['a folder is refused if it holds a file that root uses', "the share's notebooks return after a crash", "a restore maps a folder's accounts by name", 'a restore without names'],
+  'cluster/rig/notebook-dir': [
+    'a folder is refused if it holds a file that root uses',
+    "the share's notebooks return after a crash",
+    "a restore maps a folder's accounts by name",
+    'a restore without names',
+  ],
   'cluster/rig/server-forwarding': ["routes only the cluster's traffic"],
   'cluster/rig/share-cache': ['a brick that missed changes causes no stale read'],
   'cluster/rig/stale-reads': ["synced data is read after the writer's host is lost", 'a heal keeps a synced write'],

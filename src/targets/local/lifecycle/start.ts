@@ -18,7 +18,7 @@ import { alignBootService } from '../boot-service.ts';
 import { storageToStart } from '../share/choose-folder.ts';
 import { shareOf } from '../share/share.ts';
 import { clusterServices } from '../cluster-services.ts';
-import { readDescription, clusterPaths, servicesFolder, type LocalCluster } from '../description.ts';
+import { readDescription, readFormerDescription, clusterPaths, servicesFolder, type LocalCluster } from '../description.ts';
 import { checkMachine } from '../host-checks.ts';
 import { isPortFree } from '../../../util/ports.ts';
 import { logTail, pollStartup, retryUnanswered } from '../service-logs.ts';
@@ -109,7 +109,10 @@ export async function startCluster(
       ? measureStalls(clusterPaths(name).state, settings.etcdFsync === 'always')
       : null;
   const wanted = { ...(await localSettings(plan, phases, warn)), notebookDir, storage };
+  const former = readFormerDescription(name);
   const cluster = await provisionCluster(wanted, phases, warn);
+  if (former !== null && former.subnet !== cluster.subnet)
+    warn(`the cluster's bridge has moved to ${cluster.subnet}, because ${former.subnet} is in use or has a destination of egress`);
   for (const warning of hiddenDestinationWarnings(wanted.destinations?.listed ?? [], ownNetworks(cluster))) warn(`warning: ${warning}`);
   await beforeDaemon?.(cluster);
   await showDataFolders(cluster, dataFolders);

@@ -97,10 +97,10 @@ export function isOverlapping(one: string, other: string): boolean {
 }
 
 export const usedNetworks = (facts: Facts): readonly string[] => [
-    ...facts.addresses.map(({ address, prefixLength }) => `${address}/${prefixLength}`),
-    ...facts.peers,
-    ...facts.routes.filter((route) => (parseNetwork(route)?.bits ?? 0) >= leastRouteBits),
-  ];
+  ...facts.addresses.map(({ address, prefixLength }) => `${address}/${prefixLength}`),
+  ...facts.peers,
+  ...facts.routes.filter((route) => (parseNetwork(route)?.bits ?? 0) >= leastRouteBits),
+];
 
 export function networkProblems({ meshNetwork, pool, calico }: Deployment, host: Host, facts: Facts): readonly Problem[] {
   // The routes of an installed host include the cluster's own.

@@ -30,8 +30,9 @@ export function chooseNetworks(
   return { pool, meshNetwork };
 }
 
-export const ownNetworks = ({ pool, meshNetwork }: Networks): readonly OwnNetwork[] =>
-  Object.entries({ pool, 'mesh-network': meshNetwork }).map(([name, cidr]) => ({
+/** Omits the pool of a site's own Calico, which Regent cannot move. */
+export const ownNetworks = ({ pool, meshNetwork, calico }: Networks & Pick<Deployment, 'calico'>): readonly OwnNetwork[] =>
+  Object.entries({ ...(calico.kind !== 'external' && { pool }), 'mesh-network': meshNetwork }).map(([name, cidr]) => ({
     name,
     cidr,
     remedy: `Set ${name} to an unused network. A deployed cluster needs a backup, \`./regent undeploy FILE --purge\` and a restore for that.`,

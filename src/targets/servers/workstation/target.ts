@@ -77,12 +77,14 @@ export async function resolveTarget(request: TargetRequest): Promise<Target> {
   });
   const listed = await listedNetworks(file.settings.egress);
   const networks = chooseNetworks({ ...file, meshNetwork }, record?.deployment, listed, request.usedNetworks ?? []);
-  for (const warning of hiddenDestinationWarnings(listed, ownNetworks(networks))) request.warn(warning);
+  if (record === null && (networks.pool !== file.pool || networks.meshNetwork !== meshNetwork))
+    request.warn(`to avoid the addresses in egress, the cluster gets pool ${networks.pool} and mesh-network ${networks.meshNetwork}`);
   const secrets = readNamedFiles(request);
   if (secrets['file/notify'] !== undefined) await parseNotifyConfig(fromBase64(secrets['file/notify']));
   const { tag, artifact, ...image } = await chooseImage(request, fromBase64(secrets['file/requirements'] ?? ''));
   const mesos = await chooseEngine(request, 'mesos');
   const calico = await chooseEngine(request, 'calico');
+  for (const warning of hiddenDestinationWarnings(listed, ownNetworks({ ...networks, calico: calico.engine }))) request.warn(warning);
   const values = Object.entries(file.values)
     .filter(([flag]) => !workstationOnly.includes(flag))
     .map(([flag, value = '']) => [flag, `file/${flag}` in secrets ? join(paths.config, 'files', flag) : value] as const);

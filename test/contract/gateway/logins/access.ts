@@ -69,12 +69,16 @@ export function accessTests(world: World, internet: Internet): void {
     const provider = await start({ oidcRecheck: '400ms' });
     const [ada, bob] = [person(), person({ email: 'bob@example.org' })];
     const [adas, bobs] = [await provider.signOn(ada), await provider.signOn(bob)];
-    ada.reply = bob.reply = () => [401, { error: 'access_denied', error_description: 'Unauthorized' }];
+    const denied = [401, { error: 'access_denied', error_description: 'Unauthorized' }] as const;
+    provider.clientError = denied;
     await rounds(provider, 6);
     assert.deepEqual([await roleOf(adas), await roleOf(bobs)], ['editor', 'editor']);
     assert.match(recheckFinding(world.statusFields()).problem?.detail ?? '', /oidc-secret-file.*access_denied/);
     await world.event('login.recheck_failed', /access_denied/);
-    // The secret works for another user, so this answer concerns only Ada.
+    ada.reply = bob.reply = () => denied;
+    provider.clientError = undefined;
+    await until('the secret is no longer blamed', () => world.statusFields().recheckError?.startsWith(name) === true);
+    // The provider confirms another user, so this answer concerns only Ada.
     bob.reply = undefined;
     await isRefused(adas);
     await until('the checks have recovered', () => recheckFinding(world.statusFields()).recovery !== undefined);

@@ -28,6 +28,8 @@ export class ScriptedProvider {
   /** The parameters of the last authorization request. */
   asked = new URLSearchParams();
   isDown = false;
+  /** The answer to a wrong client secret, if it is wrong. */
+  clientError: Reply | undefined;
   /** Each round of the daemon's checks begins with a discovery. */
   discoveries = 0;
   readonly issued: string[] = [];
@@ -76,6 +78,7 @@ export class ScriptedProvider {
     if (url === '/jwks_uri') return [200, { keys: [publicKey.export({ format: 'jwk' })] }];
     const form = new URLSearchParams(await text(request));
     const grant = form.get('code') ?? form.get('refresh_token') ?? headers.authorization?.slice('Bearer '.length) ?? '';
+    if (url === '/token_endpoint' && this.clientError !== undefined) return this.clientError;
     const person = this.#grants.get(grant);
     if (person === undefined) return [400, { error: 'invalid_grant' }];
     const sub = person.claims['sub'] ?? person.claims['email'];

@@ -80,7 +80,7 @@ test('the account of a former email keeps no more access than the new email has'
   ] as const) {
     const after = recordSso(before, { ...profile, email, proof }, 'new');
     assert.deepEqual([roleOf(after, adaIn(after)), adaIn(after).stamp], [role, role === null ? 'new' : 'stamp'], `${email} ${proof}`);
-    assert.deepEqual(recordSso(after, { ...profile, email, proof }, 'newer'), after, 'a further attempt changes nothing');
+    assert.deepEqual(adaIn(recordSso(after, { ...profile, email, proof }, 'newer')), adaIn(after), 'a further attempt changes nothing');
     const returned = recordSso(after, profile, 'newer');
     assert.equal(roleOf(returned, adaIn(returned)), 'editor');
   }

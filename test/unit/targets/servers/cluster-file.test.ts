@@ -131,7 +131,7 @@ test("a new cluster's networks avoid what egress lists, and a deployed one keeps
   const chosen = { pool: '10.233.0.0/16', meshNetwork: '10.231.0.0/24' };
   assert.partialDeepStrictEqual(first.deployment, chosen);
   assert.partialDeepStrictEqual((await resolve('egress: 0.0.0.0/0')).deployment, { pool: '10.231.0.0/16', meshNetwork: '10.230.0.0/24' });
-  assert.equal(warnings.length, 0);
+  assert.match(warnings.splice(0).join(), /^to avoid .* pool 10.233.0.0\/16 and mesh-network 10.231.0.0\/24$/);
   assert.partialDeepStrictEqual((await resolve('egress: 10.233.3.4', { record: first })).deployment, chosen);
   assert.equal((await resolve('egress: 10.9.3.4\npool: 10.9.0.0/16')).deployment.pool, '10.9.0.0/16');
   assert.match(warnings.join('\n'), /pool 10.233.0.0\/16 hides 10.233.3.4 .*Set pool.*\n.*pool 10.9.0.0\/16 hides 10.9.3.4/);

@@ -21,6 +21,7 @@ EXCLUDED = (
     "./.jupyter/.probe-*",
     "./notebooks/.probe-*",
 )
+UNFINISHED_UPLOAD = "*/.~upload-" + "[0-9a-f]" * 24
 TAR_OPTIONS = (
     "--create",
     "--file=-",
@@ -126,7 +127,7 @@ def write_archive(scratch: str, notebook_dir: str = NOTEBOOK_DIR) -> list[str]:
     """Writes the working directory and SCRATCH/.regent to standard output. Returns warnings, or exits if anything is unreadable."""
     options, members = notebook_dir_arguments(notebook_dir)
     job_options, job_members = jobs_arguments(scratch)
-    excluded = (f"--exclude={pattern}" for pattern in EXCLUDED)
+    excluded = (f"--exclude={pattern}" for pattern in (*EXCLUDED, UNFINISHED_UPLOAD))
     command = ["tar", *TAR_OPTIONS, *options, *job_options, *excluded, ".", *members, "--directory", scratch, ".regent", *job_members]
     # tar reports the names from before their transformation.
     own_name = re.compile(rf"^(tar: )?{re.escape(os.path.basename(notebook_dir))}(?=[/:])")
