@@ -79,9 +79,9 @@ const hasNoCalico = ['daemon', 'actors', 'composition', 'gateway'];
 
 /** The adapters that only read or compute, or that act through a port which their caller passes. */
 const harmlessAdapters = [
-  'backup/{access,host-files,stored-secrets}',
+  'backup/{access,folder-accounts,host-files,stored-secrets}',
   'calico/{collector,inventory,isolation}',
-  'egress/channel',
+  'egress/{channel,listed-networks}',
   'etcd/measure',
   '{gateway-client,heal-backlog,host-probe,local-addresses,oidc-settings,readiness}',
   'mesos/{access,operator}',

@@ -6,7 +6,7 @@ Reads and translates the owners, groups and ACLs of a tree. All ids are those th
     file_access.py translate TREE FOLDER  translates the ids, gives FOLDER the attributes of TREE, and prints how many files had unknown ids
     file_access.py translate-history TREE translates the ids that the history of a share has recorded
 
-The last two read an `IdTranslation` of folder-accounts.ts from standard input. Only root may be able to reach their TREE.
+The last two read an `IdTranslation` of file-access.ts from standard input. Only root may be able to reach their TREE.
 """
 
 import errno

@@ -1,22 +1,12 @@
 /** Carries the accounts of a notebook folder's files to another host by name, because the same number may be another person there. */
-import { spawn } from 'node:child_process';
 import { dirname, join } from 'node:path';
 import { containerGroups, containerId, idInContainer, idOnHost, type AccountKind, type FolderIds } from '../../domain/containers/id-map.ts';
 import { MachineError, errorMessageOf } from '../../domain/errors.ts';
 import { notebookDirName } from '../../domain/mesos/task-info.ts';
 import { tryReadJson } from '../../util/files.ts';
-import { resultOf, tryCommand } from '../../util/process.ts';
+import { tryCommand } from '../../util/process.ts';
+import { fileAccess, type IdTranslation } from './file-access.ts';
 import type { ClusterState, FolderAccounts } from './manifest.ts';
-
-/** For each id in an archive, the id with which the new folder's mount shows the same account. */
-export interface IdTranslation extends Readonly<Record<AccountKind, Readonly<Record<string, number>>>> {
-  /** Describes the accounts that this host lacks. */
-  readonly missing: readonly string[];
-  /** Every file gets the folder's owner and group, and keeps its mode. */
-  readonly ignoresOwners?: true;
-  /** A file without an ACL inherits the new folder's default ACL. */
-  readonly inheritsAcl?: true;
-}
 
 interface Description {
   readonly notebookDir?: FolderIds;
@@ -25,14 +15,6 @@ interface Description {
 
 const noAccounts = { users: {}, groups: {} };
 const keyMissing = 2;
-
-/** Runs file_access.py, which describes the arguments. */
-export async function fileAccess(args: readonly string[], ids?: IdTranslation, signal?: AbortSignal): Promise<string> {
-  const child = spawn('python3', ['-IBS', join(import.meta.dirname, 'file_access.py'), ...args], { signal });
-  const { exitCode, stdout, stderr } = await resultOf(child, { input: JSON.stringify(ids), timeoutMs: Infinity });
-  if (exitCode !== 0) throw new MachineError(`cannot read or set the files' owners and ACLs: ${stderr.trim().slice(-300)}`);
-  return stdout;
-}
 
 /** Returns those of the accounts that the host knows. It asks for each, because a directory service may not list them. */
 async function lookUp(kind: AccountKind, keys: readonly (string | number)[]): Promise<readonly { name: string; id: number }[]> {
@@ -88,9 +70,4 @@ export async function translateAccounts(
     }
   }
   return { ...ids, missing };
-}
-
-/** Translates the access rights that earlier versions and deleted files return with. @param share a new copy that only root can reach */
-export async function translateHistory(share: string, ids: IdTranslation): Promise<void> {
-  if (ids.ignoresOwners !== true) await fileAccess(['translate-history', share], ids);
 }

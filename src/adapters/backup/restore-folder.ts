@@ -10,7 +10,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { RegentError } from '../../domain/errors.ts';
 import { attempt, succeeds } from '../../util/attempt.ts';
-import { fileAccess, type IdTranslation } from './folder-accounts.ts';
+import { fileAccess, type IdTranslation } from './file-access.ts';
 import { moveEntries, notebooksMember } from './restore-share.ts';
 import { extract, pack } from './tar.ts';
 

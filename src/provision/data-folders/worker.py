@@ -94,10 +94,10 @@ def serve(folder: Folder, target: str) -> Iterator[str]:
     while True:
         present, automatic = _submounts(folder)
         # The view does not follow the host's mounts, so it shows whatever was at these paths before.
-        gained = {path for path, mount in present.items() if path not in shown or shown[path].device != mount.device} - automatic
+        gained = {path for path, mount in present.items() if path not in shown or shown[path].device != mount.device}
         lost = checked - present.keys()
         try:
-            if omitted - lost or gained & checked or not os.path.samestat(status, _probe(folder["path"])) or _probe(target).st_dev != device:
+            if gained & checked or not os.path.samestat(status, _probe(folder["path"])) or _probe(target).st_dev != device:
                 raise UnavailableError("was replaced, or its mounts have changed")
         except OSError as error:
             # A network file system may be reconnecting. Without reports, it counts as unresponsive.
@@ -107,5 +107,5 @@ def serve(folder: Folder, target: str) -> Iterator[str]:
             continue
         now = time.monotonic()
         waiting = {thread: waiting.get(thread, now) for thread in (_waiting_threads(relay.pid) if relay else ())}
-        yield STALLED if now - min(waiting.values(), default=now) > STALLED_S else _describe(gained | lost)
+        yield STALLED if now - min(waiting.values(), default=now) > STALLED_S else _describe((gained - automatic) | lost)
         time.sleep(PROBE_INTERVAL_S)

@@ -5,7 +5,8 @@ import { chownSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, readlinkS
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { afterEach, beforeEach, test } from 'node:test';
-import { readFolderAccounts, translateAccounts, translateHistory } from '../../../src/adapters/backup/folder-accounts.ts';
+import { translateHistory } from '../../../src/adapters/backup/file-access.ts';
+import { readFolderAccounts, translateAccounts } from '../../../src/adapters/backup/folder-accounts.ts';
 import type { FolderAccounts } from '../../../src/adapters/backup/manifest.ts';
 import { archiveNotebooks, finishFolderRestore, requireEmptyFolder, restoreFolder } from '../../../src/adapters/backup/restore-folder.ts';
 import { restoreShare } from '../../../src/adapters/backup/restore-share.ts';

@@ -1,7 +1,8 @@
 /** Restores a backup as a local cluster. No daemon starts until the files, the etcd snapshot and the secrets are in place. */
 import { existsSync, mkdirSync, readdirSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { translateAccounts, translateHistory } from '../../../adapters/backup/folder-accounts.ts';
+import { translateHistory } from '../../../adapters/backup/file-access.ts';
+import { translateAccounts } from '../../../adapters/backup/folder-accounts.ts';
 import { archiveNotebooks, finishFolderRestore, requireEmptyFolder, restoreFolder } from '../../../adapters/backup/restore-folder.ts';
 import { finishShareRestore } from '../../../adapters/backup/restore-share.ts';
 import { importSecrets } from '../../../adapters/backup/stored-secrets.ts';
