@@ -30,7 +30,7 @@ export function recheckByAge({ sso }: Account, limitMs: number, nowMs: number): 
   return isDue ? { refusal: 'the provider renews no ID token, and the last login is too old' } : {};
 }
 
-/** Returns the provider's reason if it rejects Regent's client, in which case nobody can sign on. */
+/** Returns the provider's reason if it rejects Regent's client, in which case no user can sign on. */
 const clientRejection = (checks: readonly Check[]): string | undefined =>
   checks.some(({ profile }) => profile !== undefined) ? undefined : checks.find(({ isClientRejected }) => isClientRejected)?.failure;
 

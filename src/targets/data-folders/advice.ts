@@ -35,9 +35,9 @@ export function adviceForAccount(mount: FileSystem = {}): string {
 function howToPermit({ type = '' }: FileSystem): string {
   const remount = "mount it with an ordinary user's uid= and gid=";
   if (nfs.test(type))
-    return 'Use chown, chgrp or chmod on the NFS server, because root_squash forbids that here. Also check the export for ro and all_squash.';
+    return 'Use chown, chgrp or chmod on the NFS server, because root_squash forbids that here. Check the export for ro and all_squash.';
   if (cifs.test(type))
-    return `CIFS takes these from its options, so ${remount}, and check dir_mode= and file_mode=. Its login needs access on the server too.`;
+    return `CIFS takes these from its options, so ${remount}, and check dir_mode= and file_mode=. The server must admit its login too.`;
   if (withoutOwners.test(type)) return `This file system takes these from its options, so ${remount}.`;
   return `Use chown, chgrp or chmod${fuse.test(type) ? `, or ${remount}` : ''}.`;
 }

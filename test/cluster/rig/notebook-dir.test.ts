@@ -351,7 +351,7 @@ test("a restore maps a folder's accounts by name, and grants nothing to an unkno
   ]);
 });
 
-test("a restore without names, as from 0.6.0, gives all files the folder's owner, group and default ACL, and keeps their modes", async () => {
+test("a restore without names, as from 0.6.0, keeps the modes, and applies the folder's owner, group and default ACL", async () => {
   await mounted(userFolder('a'));
   sh('mkdir -p scratch/.regent share a/team; touch a/team/a; chown -R 1:50 a/team; chmod 2770 a/team; chmod 660 a/team/a');
   withAttributes('mkdir b; attributes set b default=u::7,g::5,g:100:7,m::7,o::0');

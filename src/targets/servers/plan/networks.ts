@@ -35,5 +35,5 @@ export const ownNetworks = ({ pool, meshNetwork, calico }: Networks & Pick<Deplo
   Object.entries({ ...(calico.kind !== 'external' && { pool }), 'mesh-network': meshNetwork }).map(([name, cidr]) => ({
     name,
     cidr,
-    remedy: `Set ${name} to an unused network. A deployed cluster needs a backup, \`./regent undeploy FILE --purge\` and a restore for that.`,
+    remedy: `Set ${name} to an unused network. Once deployed, that needs a backup, \`./regent undeploy FILE --purge\` and a restore.`,
   }));
