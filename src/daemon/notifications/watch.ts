@@ -85,7 +85,7 @@ export function watchCluster(daemon: DaemonContext, survey?: SurveyHosts): (outb
         repair: lasting('repair', findings.repairFinding(status), repairMs),
         storage: lasting('storage', findings.storageFinding(facts.storage)),
         scheduler: lasting('scheduler', findings.schedulerFinding(status)),
-        ...(settings.oidcRecheck !== undefined && { recheck: lasting('recheck', findings.recheckFinding(status), recheckMs) }),
+        recheck: lasting('recheck', findings.recheckFinding(status), recheckMs),
         backup: findings.backupFinding(status),
         disk: findings.diskFinding([...spaces, ...ofServers]),
         certificate: findings.certificateFinding(daemon.tls?.expiresMs ?? 0, Date.now()),

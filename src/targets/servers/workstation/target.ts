@@ -67,15 +67,16 @@ export async function resolveTarget(request: TargetRequest): Promise<Target> {
   const previous = record?.deployment ?? request.restored?.original;
   const applied = record === null ? { ...request.restored?.applied } : stillApplied(record, file.values);
   const egressMode = egressModeFor(file.settings, previous);
+  const egress = applied['egress']?.split(',') ?? file.settings.egress;
   requireOpenableHostPorts({
     ...file.settings,
-    egress: applied['egress']?.split(',') ?? file.settings.egress,
+    egress,
     egressMode,
     listen: `:${httpsPort}`,
     apiListen: `:${apiPort}`,
     standbys: controlHostCount - 1,
   });
-  const listed = await listedNetworks(file.settings.egress);
+  const listed = await listedNetworks(egress);
   const networks = chooseNetworks({ ...file, meshNetwork }, record?.deployment, listed, request.usedNetworks ?? []);
   if (record === null && (networks.pool !== file.pool || networks.meshNetwork !== meshNetwork))
     request.warn(`to avoid the addresses in egress, the cluster gets pool ${networks.pool} and mesh-network ${networks.meshNetwork}`);
