@@ -296,8 +296,8 @@ export function isFormed({ names, listed }: ClusterContext): boolean {
 }
 
 /**
- * The initial members of a bootstrap that an earlier daemon began, including the dead ones, if some have died and some may still run. Empty
- * otherwise, and until every slot has reported.
+ * The initial members of a bootstrap that an earlier daemon began, including the dead ones, if some are dead or unreachable and some may
+ * still run. Empty otherwise, and until every slot has reported.
  */
 export function interruptedBootstrapMembers({ reports, size, stored }: ClusterContext): readonly ListedMember[] {
   if (Object.keys(reports).length < size) return [];
@@ -307,7 +307,7 @@ export function interruptedBootstrapMembers({ reports, size, stored }: ClusterCo
   );
   return initialMembersAfterLoss(
     initialClusters,
-    (taskId) => !['lost', 'wanted', undefined].includes(reportOfTask(reports, taskId)?.phase),
+    (taskId) => !['lost', 'wanted', 'outOfReach', undefined].includes(reportOfTask(reports, taskId)?.phase),
   );
 }
 
