@@ -1,5 +1,6 @@
 /** Simulated containers, each with sshd, etcd and Jupyter, and the `NodeShell` port through which a daemon reaches them. */
 import { RegentError, errorMessageOf } from '../domain/errors.ts';
+import { deposedError } from '../domain/fence.ts';
 import { isNewerVersion, type RosterVersion, type VersionedRoster } from '../domain/jupyter/kernel-lease.ts';
 import type { Kernel } from '../domain/jupyter/kernels.ts';
 import type { LeaseProof } from '../domain/jupyter/lease-proof.ts';
@@ -273,7 +274,7 @@ export class SimContainers {
   }
 
   /** The `NodeShell` port of the daemon at `from`. Host keys stay pinned for that daemon's lifetime. */
-  shell(from: Place): NodeShell {
+  shell(from: Place, isActive = (): boolean => true): NodeShell {
     const pinned = new Map<string, string>();
     const clock = this.#network.clockOf(from);
     const pause = (ms: number): Promise<void> => new Promise((resolve) => clock.setTimeout(resolve, ms));
@@ -385,6 +386,7 @@ export class SimContainers {
         }),
       startJupyter: async (node, signal, roster) => {
         for (let askedMs = Number.NEGATIVE_INFINITY; ;) {
+          if (!isActive()) throw deposedError();
           const serves = await run(node, signal, [1, 8], (container) => {
             if (container.jupyter === 'down' && clock.now() - askedMs >= jupyterRestartMs) {
               this.#build(container);

@@ -157,11 +157,12 @@ export class SimWorld {
       prefix,
       inspect,
       ports: (place) => {
+        const store = this.store.port(place);
         const ports = {
-          store: this.store.port(place),
+          store,
           scheduler: this.mesos.scheduler(place),
           etcd: this.etcd.port(place),
-          shell: this.containers.shell(place),
+          shell: this.containers.shell(place, () => store.holdsLease()),
         };
         return watchedPorts(ports, {
           effect: (what) => this.safety.effect(place, what),

@@ -1,4 +1,5 @@
 /** Assembles the SSH implementation of `NodeShell`. */
+import { fence } from '../../domain/fence.ts';
 import type { Stretch } from '../../domain/monitoring/host-load.ts';
 import type { DaemonReport } from '../../domain/jupyter/daemon-report.ts';
 import { environmentFileOf, type UserSecret } from '../../domain/secrets/user-secrets.ts';
@@ -45,6 +46,7 @@ export function createNodeShell(options: NodeShellOptions): NodeShell & TokenCom
     { path: '/etc/regent/secrets', text: environmentFileOf(options.userSecrets?.() ?? []), mode: '400', owner: 'regent' },
   ]);
   const { checkLogin, ...tokens } = tokenCommands(pool, credentials, options);
+  const fencedPool = fence(pool, { holdsLease: () => options.isActive?.() !== false }, ['forget', 'close']);
 
   return {
     ...etcdMemberCommands(pool, options.snapshotKey),
@@ -53,6 +55,9 @@ export function createNodeShell(options: NodeShellOptions): NodeShell & TokenCom
     ...jobCommands(pool),
     ...tokens,
     ...healthCommands(pool, credentials, options),
+    // These wait for Jupyter before they start or stop it, and another daemon may take over meanwhile. So each step checks the lease.
+    startJupyter: jupyterCommands(fencedPool, credentials, checkLogin).startJupyter,
+    tend: healthCommands(fencedPool, credentials, options).tend,
 
     async provision(node, { expectedFingerprint, keepsJupyter }, signal) {
       const hostKeyFingerprint = await pool.pin(node, expectedFingerprint, signal);

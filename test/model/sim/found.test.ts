@@ -165,6 +165,14 @@ const regressions: readonly Regression[] = [
       { atMs: 19087, fault: 'kill-majority', seed: 2129230519 },
     ],
   },
+  {
+    what: 'a daemon that was frozen while it waited for Jupyter to load does not start it after another daemon took over',
+    world: { seed: 830, size: 3, agents: 4, gateways: 3, standbys: 2 },
+    strikes: [
+      { atMs: 2729, fault: 'freeze-daemon', seed: 1556659824 },
+      { atMs: 4247, fault: 'split', seed: 743124463 },
+    ],
+  },
 ];
 
 for (const { what, world, strikes } of regressions) {
@@ -213,5 +221,19 @@ test('a gateway in failsafe mode may reach a manually started Jupyter that the d
     { strikes, overMs: 415_000, endMs: 600_000 },
   ];
   const history = await executeSchedule({ seed: 910002162, size: 3, agents: 3, gateways: 3, standbys: 0, rounds, last: [] });
+  assert.equal(history.why, null, formatLog(history));
+});
+
+test('an initial member is not killed while the others are unreachable, because they may have elected a leader unobserved', async () => {
+  const strikes = [
+    { atMs: 300345, fault: 'broken-ssh', seed: 727045929 },
+    { atMs: 301349, fault: 'kill-all', seed: 1636103195 },
+    { atMs: 303635, fault: 'power-cut-hosts', seed: 2073907781 },
+  ];
+  const rounds = [
+    { strikes: [], overMs: 115_000, endMs: 300_000 },
+    { strikes, overMs: 415_000, endMs: 600_000 },
+  ];
+  const history = await executeSchedule({ seed: 1103, size: 3, agents: 3, gateways: 1, standbys: 0, rounds, last: [] });
   assert.equal(history.why, null, formatLog(history));
 });

@@ -117,3 +117,19 @@ test('a daemon whose lease expires while it reads the keys installs no files', a
   await assert.rejects(shell.provision(node, { expectedFingerprint: null, keepsJupyter: true }, signal), { code: 'REGENT_DEPOSED' });
   assert.equal(installed(), '');
 });
+
+test('a daemon whose lease expires between two steps neither starts nor stops Jupyter', async (t) => {
+  t.mock.method(AbortSignal, 'timeout', () => signal);
+  for (const operation of ['start', 'tend']) {
+    let requests = 0;
+    const { server, shell } = await container(t, 'serving', () => requests === 0);
+    const { handle } = server;
+    server.handle = (channel, command) => {
+      if (requests > 0 || command.startsWith('/')) requests += 1;
+      handle(channel, command);
+    };
+    const work = operation === 'start' ? shell.startJupyter(node, signal) : shell.tend(node, { mayServe: false }, signal);
+    await assert.rejects(work, { code: 'REGENT_DEPOSED' });
+    assert.equal(requests, 1);
+  }
+});
