@@ -28,7 +28,7 @@ export async function stopTarget(target: Target, { purge = false, force = false,
 
 async function confirmPurge(name: string, keptFolders: readonly string[] = []): Promise<void> {
   if (!process.stdin.isTTY || !process.stderr.isTTY) return;
-  const kept = keptFolders.length === 0 ? '' : `, except what is in "${keptFolders.join('" and "')}"`;
+  const kept = keptFolders.length === 0 ? '' : `, except the files in "${keptFolders.join('" and "')}"`;
   if (await confirm(`Delete the cluster ${name} with all its files, etcd keys and tokens${kept}?`)) return;
   throw new RegentError('REGENT_CANCELLED', 'cancelled: nothing was stopped or deleted', {
     next: `To stop the cluster and keep its data, run ${hint('down', name)}.`,

@@ -97,18 +97,17 @@ test('a start refuses a missing folder, and with --reset and notebook-dir finds 
   assert.ok(existsSync(join(options[1] ?? '', 'own.txt')));
 });
 
-slowTest('a new cluster takes over the folder of a purged one', async () => {
-  await regent('snapshot');
+slowTest('a new cluster takes over the files of a purged one, with an empty etcd', async () => {
   await regent('down', '--purge');
   await startCluster(['--storage', folder]);
-  await assertDataKept();
-  assert.doesNotMatch(await regent('status'), /Problems/);
+  assert.equal(await asUser('cat /shared/home/kept.txt; etcdctl get app/key'), 'home');
 });
 
 slowTest('the cluster moves to GlusterFS by backup and restore, but not in place', async () => {
   assert.match((await tryRegent('up', '--unset', 'storage')).stderr, /cannot change in place.*backup.*down.*restore --name NEW --from/s);
   writeFileSync(join(scratch, 'password'), 'correct horse battery', { mode: 0o600 });
   const repository = ['--repository', join(scratch, 'backups'), '--password-file', join(scratch, 'password')];
+  await asUser('etcdctl put app/key value');
   await regent('backup', ...repository);
   await regent('down', '--purge');
   assert.match((await tryRegent('restore', ...repository)).stderr, /already has data.*--unset storage/s);

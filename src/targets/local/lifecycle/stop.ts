@@ -123,10 +123,10 @@ export async function stopOnRequest(name: string, { purge, force, confirmPurge }
   if (purge && existsSync(clusterPaths(name).state)) await confirmPurge(name, [share ?? [], folder ?? []].flat());
   exitOnInterrupt(output.err, `Run ${hint(purge ? 'down --purge' : 'down', name)} to finish.`);
   const { removed, kept, snapshot } = await stopCluster(name, { purge, force }, output);
-  const deleted = share === null ? `${folder === undefined ? 'files' : 'home folder, history'}, etcd keys` : 'tokens, secrets';
+  const deleted = share === null ? (folder === undefined ? 'files' : 'home folder, history') : 'secrets';
   const notes = [
-    ...(purge && removed ? [`Its ${deleted} and settings are deleted.`] : []),
-    ...(share === null ? [] : [`The folder "${share}" stays as it is, with the files and the etcd snapshots.`]),
+    ...(purge && removed ? [`Its ${deleted}, etcd keys and settings are deleted.`] : []),
+    ...(share === null ? [] : [`The folder "${share}" stays as it is, with your files.`]),
     ...(folder === undefined ? [] : [`Your files in "${folder}" stay as they are.`]),
     ...(purge ? dataFolders.map(({ given }) => `The data folder "${given}" stays as it is.`) : []),
     ...(isBootServiceInstalled(name) ? [`It starts again at the next boot, unless you run ${hint('service uninstall', name)}.`] : []),
