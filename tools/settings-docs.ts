@@ -50,7 +50,7 @@ does not forget it: \`--unset mem,cpus\` forgets single settings, and \`--reset\
 \`--no-tls\`. A local cluster also stores the defaults that it has taken, so that an upgrade or a restore does not change them.
 
 \`./regent config\` prints the effective settings, and [\`apply\`](../operations/operations.md#change-settings) changes them. The last
-column of the reference says what a change needs on a running local cluster.
+column of the reference says what a change needs on a running local cluster, except that \`storage\` changes only by a restore.
 \`run\` keeps only the size and [applied values](../operations/existing-cluster.md#change-settings).
 
 See [regent.yaml](../regent.yaml) for an example, and [${schemaFile}](../${schemaFile}) for the JSON Schema.

@@ -154,10 +154,8 @@ function jobText(job: DescribedJob): string {
     ['Next', nextOf(job)],
     ...(job.reportUrl === undefined ? [] : [['Report', job.reportUrl]]),
     ...Object.entries(job.parameters).map(([name, value]) => ['Parameter', `${name}=${JSON.stringify(value)}`]),
-    [
-      'Limits',
-      `timeout ${formatDuration(job.timeoutMs)}, deadline ${formatDuration(job.deadlineMs)}, retries ${job.retries}, keep ${job.keep}`,
-    ],
+    ['Limits', `timeout ${formatDuration(job.timeoutMs)}, deadline ${formatDuration(job.deadlineMs)}, keep ${job.keep}`],
+    ...(job.retries === 0 ? [] : [['If lost', `retries ${job.retries}`]]),
     ...(failureRetries === 0 ? [] : [['On failure', `retries ${failureRetries}, delay ${formatDuration(retryDelayMs)}`]]),
     ['Overlap', job.overlap],
     ...(mailTo.length === 0 ? [] : [['Mail to', mailTo.join(', ')]]),

@@ -67,7 +67,7 @@ export function addLifecycleCommands(program: Command, act: Act): void {
 
   common(withCluster(program.command('down')))
     .description('stop the cluster; keep its data, settings and logs')
-    .option('--purge', 'also delete all data, settings and logs; asks first on a terminal')
+    .option('--purge', 'also delete all data, settings and logs, except in your own folders; asks first on a terminal')
     .option('--yes', 'do not ask before --purge')
     .option('--force', 'stop even if the etcd keys cannot be saved, or the framework cannot be removed from your own Mesos')
     .addHelpText('after', '\nExample:\n  ./regent down --purge')

@@ -11,7 +11,7 @@ export function addOwnMesosCommands(program: Command, act: Act): void {
     .action(act(async () => (await import('../commands/rig.ts')).rigUp));
   common(withName(rig.command('down')))
     .description('stop the local infrastructure and everything in it; keep the data')
-    .option('--purge', 'also delete all data, settings and logs; asks first on a terminal')
+    .option('--purge', 'also delete all data, settings and logs, except in your own folders; asks first on a terminal')
     .option('--yes', 'do not ask before --purge')
     .option('--force', 'stop even if the etcd keys cannot be saved, or the framework cannot be removed from your own Mesos')
     .addHelpText('after', '\nExample:\n  ./regent rig down --purge')

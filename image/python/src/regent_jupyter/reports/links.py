@@ -41,7 +41,7 @@ def visible_file(link: str, folder: Path) -> Path:
     root = notebook_root()
     relative = os.path.relpath(root / FILES_ROUTE.sub("", link) if link.startswith("/") else folder / link, root)
     if not is_visible(str(root), relative) or not (root / relative).is_file():
-        raise ValueError("it is not a file that viewers may read")
+        raise ValueError("it does not exist, or is not a file that viewers may read")
     return root / relative
 
 
