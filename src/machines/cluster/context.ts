@@ -296,8 +296,9 @@ export function isFormed({ names, listed }: ClusterContext): boolean {
 }
 
 /**
- * The initial members of a bootstrap that an earlier daemon began, including the dead ones, if some are dead or unreachable and some may
- * still run. Empty otherwise, and until every slot has reported.
+ * The initial members of a bootstrap that an earlier daemon began, including the dead ones, if some have died and some may still run. Empty
+ * otherwise, and until every slot has reported. Before a kill, a member of unknown fate counts as dead, because the condemned container may
+ * hold the last copy of the data.
  */
 export function interruptedBootstrapMembers({ reports, size, stored }: ClusterContext): readonly ListedMember[] {
   if (Object.keys(reports).length < size) return [];
@@ -305,10 +306,9 @@ export function interruptedBootstrapMembers({ reports, size, stored }: ClusterCo
   const initialClusters = stored.intents.flatMap(({ taskId, initialCluster }) =>
     initialCluster !== null && living.includes(taskId) ? [initialCluster] : [],
   );
-  return initialMembersAfterLoss(
-    initialClusters,
-    (taskId) => !['lost', 'wanted', 'outOfReach', undefined].includes(reportOfTask(reports, taskId)?.phase),
-  );
+  const isKillPending = possibleMembers(reports).some(({ phase }) => phase === 'condemned');
+  const deadPhases = ['lost', 'wanted', undefined, ...(isKillPending ? ['launching', 'provisioning', 'outOfReach'] : [])];
+  return initialMembersAfterLoss(initialClusters, (taskId) => !deadPhases.includes(reportOfTask(reports, taskId)?.phase));
 }
 
 /** The number of voters, including unresponsive ones. It falls back to the cluster size until the members have been listed. */

@@ -173,6 +173,16 @@ const regressions: readonly Regression[] = [
       { atMs: 4247, fault: 'split', seed: 743124463 },
     ],
   },
+  {
+    what: 'an initial member is not killed while a new master has not reported on the others',
+    world: { seed: 1759, size: 5, agents: 3, gateways: 1, standbys: 0 },
+    strikes: [{ atMs: 1876, fault: 'power-cut-hosts', seed: 2001941876 }],
+  },
+  {
+    what: 'an initial member is not killed while the others, which Mesos reports as running, do not respond over SSH',
+    world: { seed: 59, size: 3, agents: 3, gateways: 1, standbys: 0 },
+    strikes: [{ atMs: 1467, fault: 'power-cut-hosts', seed: 467221 }],
+  },
 ];
 
 for (const { what, world, strikes } of regressions) {
