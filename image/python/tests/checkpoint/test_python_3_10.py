@@ -17,7 +17,8 @@ def expand(pattern):
 
 
 def test_the_linters_check_every_module_that_a_kernel_loads_against_python_3_10(node):
-    checked = {file for pattern in tomllib.loads((ROOT / "ruff.toml").read_text())["per-file-target-version"] for file in expand(pattern)}
+    targets = tomllib.loads((ROOT / "ruff.toml").read_text())["per-file-target-version"]
+    checked = {file for pattern, version in targets.items() if version == "py310" for file in expand(pattern)}
     kernel = node.kernel(LOAD, "import sys, regent_checkpoint.trial_load")
     files = kernel.value("[module.__file__ for name, module in list(sys.modules.items()) if name.startswith('regent')]")
     loaded = {Path(file).resolve() for file in files}
