@@ -17,7 +17,6 @@ const postgres = { pg_ctlcluster: 'postgresql' };
 const prometheus = { prometheus: 'prometheus', promtool: 'promtool' };
 const testHosts = { 'systemd-nspawn': 'systemd-container', 'mkfs.ext4': 'e2fsprogs' };
 const uplink = { slirp4netns: 'slirp4netns' };
-const qemu = { 'qemu-system-x86_64': 'qemu-system-x86' };
 const features = { ...backupPrograms, ...dataPrograms, ...postgres };
 const peers = { nginx: 'nginx', rsync: 'rsync', mariadbd: 'mariadb-server-core', my_print_defaults: 'mariadb-client-core' };
 const contractTools = {
@@ -48,10 +47,10 @@ function suiteNeeds(): Readonly<Record<string, SuiteNeeds>> {
     journeys: withCluster({ ...features, ...testHosts, ...chromium }),
     rig: withCluster({ ...features, ...peers, ...prometheus, ...zooKeeperPrograms }),
     attacks: withCluster({ ...dataPrograms, ...chromium, dnsmasq: 'dnsmasq-base' }),
-    hosts: withCluster({ ...testHosts, ...uplink, ...qemu, ...chromium }),
+    hosts: withCluster({ ...testHosts, ...uplink, ...chromium }),
     soak: withCluster({ ...testHosts, ...postgres, ...chromium }),
     engines: withCluster({ ...features, ...peers, ...testHosts, ...chromium }),
-    vm: withCluster({ ...testHosts, ...uplink, ...qemu, 'qemu-img': 'qemu-utils' }),
+    vm: withCluster({ ...testHosts, ...uplink, 'qemu-system-x86_64': 'qemu-system-x86', 'qemu-img': 'qemu-utils' }),
   };
 }
 

@@ -12,7 +12,7 @@ from support.versions import STORE, set_limit
 
 @pytest.fixture(params=["native", "imitated"])
 def hold(request, monkeypatch):
-    """Keeps files open until the test ends. test/servers/hosts/file-systems.test.ts runs the native case on a real NFS client."""
+    """Keeps files open until the test ends. test/servers/vm/file-systems.test.ts runs the native case on a real NFS client."""
     held, unlink = set(), os.unlink
 
     def unlink_like_nfs(path, *, dir_fd=None):

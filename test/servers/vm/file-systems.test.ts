@@ -9,7 +9,7 @@ import { command } from '../../../src/util/process.ts';
 import { shellQuote } from '../../../src/util/shell.ts';
 import { provideTestEnvironment } from '../../support/python/environment.ts';
 import { cephMonitor, nfsServer, startClients, type Client } from './file-systems/guest.ts';
-import { thisCheckout } from './test-host.ts';
+import { thisCheckout } from '../hosts/test-host.ts';
 
 const nfs = (options: string, path = '/share'): string => `mount -t nfs -o ${options} ${nfsServer}:${path}`;
 const recommended = {

@@ -6,8 +6,8 @@ import type { ShareHost } from '../../../../src/targets/servers/share-test/probe
 import { command, resultOf } from '../../../../src/util/process.ts';
 import { singleQuote } from '../../../../src/util/shell.ts';
 import { until } from '../../../support/deadline.ts';
-import { cachedArchive } from '../base.ts';
-import { closeInput, Namespace } from '../site/namespace.ts';
+import { cachedArchive } from '../../hosts/base.ts';
+import { closeInput, Namespace } from '../../hosts/site/namespace.ts';
 
 export const nfsServer = '10.9.9.9';
 export const cephMonitor = '10.9.9.254';
