@@ -9,7 +9,7 @@ import { ApiClient } from '../src/api/client.ts';
 import { readClusterFiles, socketPath } from '../src/targets/local/access/cluster-files.ts';
 import { isOperational } from '../src/domain/monitoring/status.ts';
 import { servicesFolder } from '../src/targets/local/description.ts';
-import { servicePid } from '../src/targets/local/services.ts';
+import { servicePid } from '../src/targets/local/host/services.ts';
 import { deferCleanup } from './cleanup.ts';
 import { steadyLoad, type LoadResult } from './steady-load.ts';
 

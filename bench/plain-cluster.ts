@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { nodeImage } from '../src/provision/image/image.ts';
-import { mountPointsUnder } from '../src/targets/local/mounts.ts';
+import { mountPointsUnder } from '../src/targets/local/host/mounts.ts';
 import { deferCleanup } from './cleanup.ts';
 
 const script = join(import.meta.dirname, 'plain-cluster.sh');

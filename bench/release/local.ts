@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { ApiClient } from '../../src/api/client.ts';
 import { readClusterFiles, socketPath } from '../../src/targets/local/access/cluster-files.ts';
-import { agentFolders } from '../../src/targets/local/agent-mounts.ts';
+import { agentFolders } from '../../src/targets/local/agents/agent-mounts.ts';
 import { JupyterClient } from '../../test/servers/hosts/site/jupyter-client.ts';
 import { thisCheckout } from '../../test/servers/hosts/test-host.ts';
 import { deferCleanup } from '../cleanup.ts';

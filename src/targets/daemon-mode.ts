@@ -29,10 +29,10 @@ export async function prepareDaemon(settings: GivenSettings, config: unknown, is
 
 async function localMode(settings: GivenSettings): Promise<DaemonMode> {
   const { verification } = await import('./verify/feature.ts');
-  const { savedSize } = await import('./local/saved-size.ts');
-  const { localReplicas } = await import('./local/replicas.ts');
-  const { neighbourListeners } = await import('./local/neighbour-ports.ts');
-  const { ownNetworks } = await import('./local/addresses.ts');
+  const { savedSize } = await import('./local/access/saved-size.ts');
+  const { localReplicas } = await import('./local/share/replicas.ts');
+  const { neighbourListeners } = await import('./local/network/neighbour-ports.ts');
+  const { ownNetworks } = await import('./local/network/addresses.ts');
   const cluster = (await import('./local/description.ts')).readDescription(settings.name);
   const features = [
     reportsLocal(true),

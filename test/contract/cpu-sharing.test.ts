@@ -11,13 +11,20 @@ import {
   etcdCgroup,
   hierarchies,
   removeCgroups,
-} from '../../src/targets/local/cgroups.ts';
+} from '../../src/targets/local/host/cgroups.ts';
 import { servicesFolder } from '../../src/targets/local/description.ts';
-import { prioritizeEtcd } from '../../src/targets/local/cpu-priority.ts';
-import { Journal } from '../../src/targets/local/journal.ts';
-import { terminateProcesses } from '../../src/targets/local/processes.ts';
-import { awaitReady } from '../../src/targets/local/service-logs.ts';
-import { addService, servicePid, startService, stopService, stopSupervisors, superviseServices } from '../../src/targets/local/services.ts';
+import { prioritizeEtcd } from '../../src/targets/local/host/cpu-priority.ts';
+import { Journal } from '../../src/targets/local/host/journal.ts';
+import { terminateProcesses } from '../../src/targets/local/host/processes.ts';
+import { awaitReady } from '../../src/targets/local/host/service-logs.ts';
+import {
+  addService,
+  servicePid,
+  startService,
+  stopService,
+  stopSupervisors,
+  superviseServices,
+} from '../../src/targets/local/host/services.ts';
 import { tryRead } from '../../src/util/files.ts';
 import { clusterName } from '../support/cluster-name.ts';
 import { until } from '../support/deadline.ts';

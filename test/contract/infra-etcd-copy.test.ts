@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, test } from 'node:test';
 import { openEtcdAuthority } from '../../src/adapters/etcd/authority.ts';
 import { createEtcdJsonClient } from '../../src/adapters/clients/etcd-json.ts';
-import { snapshotInfraEtcd, repairInfraEtcd } from '../../src/targets/local/infra-etcd-snapshot.ts';
+import { snapshotInfraEtcd, repairInfraEtcd } from '../../src/targets/local/control-plane/infra-etcd-snapshot.ts';
 import { memorySecrets } from '../support/memory-secrets.ts';
 import { stopEtcdProcess, eventually, etcdctl, spawnEtcd } from './ports/real-etcd.ts';
 import { noEtcd } from './servers.ts';

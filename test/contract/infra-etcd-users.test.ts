@@ -7,7 +7,7 @@ import { after, before, describe, test } from 'node:test';
 import { openEtcdAuthority } from '../../src/adapters/etcd/authority.ts';
 import { issueCertificate } from '../../src/adapters/tls/authority.ts';
 import { createEtcdJsonClient, type EtcdAccess, type EtcdJsonClient } from '../../src/adapters/clients/etcd-json.ts';
-import { enableInfraEtcdAuth, loginFile, createLogins } from '../../src/targets/local/infra-etcd-users.ts';
+import { enableInfraEtcdAuth, loginFile, createLogins } from '../../src/targets/local/control-plane/infra-etcd-users.ts';
 import type { InfraUser } from '../../src/provision/infra-etcd.ts';
 import { memorySecrets } from '../support/memory-secrets.ts';
 import { within } from '../support/deadline.ts';

@@ -8,7 +8,7 @@ import { readMesosAccess } from '../../src/adapters/mesos/access.ts';
 import { frameworkTasks } from '../../src/adapters/mesos/operator.ts';
 import { pongPath, registerPath, reportPath } from '../../src/embedded/mesos/agent-protocol.ts';
 import { readAuthHeaders } from '../../src/embedded/mesos/credentials.ts';
-import { createMesosCredentials } from '../../src/targets/local/mesos-credentials.ts';
+import { createMesosCredentials } from '../../src/targets/local/control-plane/mesos-credentials.ts';
 import { freePort, start, type Program } from './servers.ts';
 import { until } from '../support/deadline.ts';
 

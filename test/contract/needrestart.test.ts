@@ -36,7 +36,7 @@ function onServer(root: string) {
 }
 
 function withBootService(root: string) {
-  const module = join(import.meta.dirname, '../../src/targets/local/boot-service.ts');
+  const module = join(import.meta.dirname, '../../src/targets/local/lifecycle/boot-service.ts');
   writeFileSync(join(root, 'etc/systemctl'), '#!/bin/sh\n', { mode: 0o755 });
   const script = `mount --bind ${root}/etc /etc && PATH=/etc exec "$@"`;
   const call = (name: string) => () =>

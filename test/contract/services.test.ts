@@ -5,9 +5,9 @@ import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { servicesFolder } from '../../src/targets/local/description.ts';
 import { findProgram } from '../../src/provision/checks/host.ts';
-import { terminateProcesses, processesWorkingIn } from '../../src/targets/local/processes.ts';
-import { awaitReady, logTail } from '../../src/targets/local/service-logs.ts';
-import { addService, stopSupervisors, startService, superviseServices } from '../../src/targets/local/services.ts';
+import { terminateProcesses, processesWorkingIn } from '../../src/targets/local/host/processes.ts';
+import { awaitReady, logTail } from '../../src/targets/local/host/service-logs.ts';
+import { addService, stopSupervisors, startService, superviseServices } from '../../src/targets/local/host/services.ts';
 import { until } from '../support/deadline.ts';
 import { skipUnless } from '../support/prerequisites.ts';
 

@@ -5,7 +5,7 @@ import { installNeeds } from '../../src/provision/needs/install.ts';
 import { backupPrograms, type Needs, type Programs } from '../../src/provision/needs/needs.ts';
 import { missingPrivilege, requirePrivileges } from '../../src/provision/needs/privileges.ts';
 import { clusterPrograms, glusterPrograms } from '../../src/provision/needs/cluster-host.ts';
-import { dataPrograms, zooKeeperPrograms } from '../../src/targets/local/needs.ts';
+import { dataPrograms, zooKeeperPrograms } from '../../src/targets/local/lifecycle/needs.ts';
 
 interface SuiteNeeds extends Pick<Needs, 'programs' | 'page' | 'python'> {
   /** Everything that `up` installs, and the tools that build further images. */

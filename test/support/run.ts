@@ -12,7 +12,7 @@ import { cacheDirectory } from '../../src/provision/image/image.ts';
 import { missingPrivilege } from '../../src/provision/needs/privileges.ts';
 import { installationRoot } from '../../src/util/installation.ts';
 import { describeError, exitStatusOf } from '../../src/util/output.ts';
-import { removeLargeFolder } from '../../src/targets/local/mounts.ts';
+import { removeLargeFolder } from '../../src/targets/local/host/mounts.ts';
 import { clusterListVariable } from './cluster-name.ts';
 import { contractTarget, OptionError } from '../contract/options.ts';
 import { selectSteps, stepNames } from './journey-steps.ts';

@@ -1,4 +1,4 @@
-import { masterCommand, shellLine } from '../../targets/local/mesos.ts';
+import { masterCommand, shellLine } from '../../targets/local/control-plane/mesos.ts';
 import { printResult, type Output } from '../../util/output.ts';
 import { stopTarget, type DownOptions } from './down.ts';
 import type { Options } from '../../config/options.ts';

@@ -5,7 +5,7 @@ import {
   requireSystemd,
   uninstallBootService,
   unitName,
-} from '../../targets/local/boot-service.ts';
+} from '../../targets/local/lifecycle/boot-service.ts';
 import { versions } from '../../targets/local/versions/store.ts';
 import { requireRoot } from '../../util/require-root.ts';
 import { selectCluster } from '../../targets/selection.ts';

@@ -4,7 +4,7 @@ import type { Cluster, Target } from '../target.ts';
 import { readClusterFiles, readConfig } from './access/cluster-files.ts';
 import { localCluster } from './cluster.ts';
 import { clusterPaths, readFormerDescription } from './description.ts';
-import { readSavedSettings, savedSpecs, type SettingValues } from './saved-settings.ts';
+import { readSavedSettings, savedSpecs, type SettingValues } from './settings/saved-settings.ts';
 
 export function localTarget(name: string): Target {
   const connect = async (): Promise<Cluster> => localCluster(name);
@@ -18,7 +18,7 @@ export function localTarget(name: string): Target {
       const { folder } = (await import('./share/share.ts')).shareOf(cluster);
       if (folder !== null) (await import('./share/choose-folder.ts')).checkAsStorage(() => refuseRepository(folder, repository, files));
       if (notebookDir !== undefined) refuseRepository(notebookDir.path, repository, files);
-      (await import('./data-folders.ts')).refuseInDataFolders(name, { repository: repository.location, ...files });
+      (await import('./agents/data-folders.ts')).refuseInDataFolders(name, { repository: repository.location, ...files });
       return await connect();
     },
     readiness: async () =>
@@ -43,7 +43,10 @@ export function localTarget(name: string): Target {
       // A name without any cluster gets the usual error.
       const cluster = readFormerDescription(name) ?? readClusterFiles(name).cluster;
       const { settings, defaults, addresses } = readSavedSettings(clusterPaths(name), cluster);
-      const layout = { 'share-cache': (await import('./settings.ts')).shareCacheOf(cluster), 'egress-mode': cluster.egressMode ?? 'proxy' };
+      const layout = {
+        'share-cache': (await import('./settings/settings.ts')).shareCacheOf(cluster),
+        'egress-mode': cluster.egressMode ?? 'proxy',
+      };
       return {
         applies: (spec) => savedSpecs.includes(spec),
         given: settings,

@@ -10,11 +10,11 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { createMesosContainers } from '../../../src/adapters/mesos-containerizer/engine.ts';
 import type { RegentEvent } from '../../../src/domain/events/catalog.ts';
 import { configPath } from '../../../src/targets/local/access/cluster-files.ts';
-import { agentFolders } from '../../../src/targets/local/agent-mounts.ts';
-import { hierarchies } from '../../../src/targets/local/cgroups.ts';
+import { agentFolders } from '../../../src/targets/local/agents/agent-mounts.ts';
+import { hierarchies } from '../../../src/targets/local/host/cgroups.ts';
 import { servicesFolder } from '../../../src/targets/local/description.ts';
-import { createDiskCheck } from '../../../src/targets/local/disk-guard.ts';
-import { mesosGroup } from '../../../src/targets/local/mesos.ts';
+import { createDiskCheck } from '../../../src/targets/local/upkeep/disk-guard.ts';
+import { mesosGroup } from '../../../src/targets/local/control-plane/mesos.ts';
 import { createStorage } from '../../../src/targets/local/share/gluster/volume.ts';
 import { until } from '../../support/deadline.ts';
 import {

@@ -9,7 +9,7 @@ import { getTokens } from '../../../src/api/routes/access.ts';
 import { jobRoutes } from '../../../src/api/routes/jobs.ts';
 import { readClusterFiles, socketPath } from '../../../src/targets/local/access/cluster-files.ts';
 import { servicesFolder } from '../../../src/targets/local/description.ts';
-import { servicePid } from '../../../src/targets/local/services.ts';
+import { servicePid } from '../../../src/targets/local/host/services.ts';
 import { command, tryCommand } from '../../../src/util/process.ts';
 import { Client } from '../../jupyter/features/users/client.ts';
 import { assertCellRuns, assertKernelOutlivesSession, newPage, openOfflineBrowser, signOn } from '../../jupyter/features/users/pages.ts';

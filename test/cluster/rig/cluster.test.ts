@@ -14,7 +14,7 @@ import { openChaosCluster } from '../../../src/targets/local/chaos/cluster.ts';
 import { localApi, readStatusOf } from '../../../src/targets/local/access/api.ts';
 import { readDescription, type LocalCluster } from '../../../src/targets/local/description.ts';
 import { withLock } from '../../../src/util/lock.ts';
-import { daemonServices, servicePid } from '../../../src/targets/local/services.ts';
+import { daemonServices, servicePid } from '../../../src/targets/local/host/services.ts';
 import { clusterName } from '../../support/cluster-name.ts';
 import { isFullRun, slowTest } from '../../support/extent.ts';
 import { until } from '../../support/deadline.ts';

@@ -9,7 +9,7 @@ import { afterEach, beforeEach, test } from 'node:test';
 import { readSettings } from '../../../src/domain/settings.ts';
 import { dataProblems, dataProgram, isSettled, recordedFolders, recordFile } from '../../../src/provision/data-folders/folder.ts';
 import { chooseDataFolders } from '../../../src/targets/data-folders/choose.ts';
-import { mountPointsUnder, mounts, removeFolder, unmountUnder } from '../../../src/targets/local/mounts.ts';
+import { mountPointsUnder, mounts, removeFolder, unmountUnder } from '../../../src/targets/local/host/mounts.ts';
 import { replaceFile } from '../../../src/util/files.ts';
 import { installationRoot } from '../../../src/util/installation.ts';
 import { command } from '../../../src/util/process.ts';

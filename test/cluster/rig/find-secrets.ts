@@ -12,7 +12,7 @@ import { readAuthHeaders } from '../../../src/embedded/mesos/credentials.ts';
 import { createEtcdJsonClient } from '../../../src/adapters/clients/etcd-json.ts';
 import type { LocalCluster } from '../../../src/targets/local/description.ts';
 import { nodeImage } from '../../../src/provision/image/image.ts';
-import { mesosCredentials } from '../../../src/targets/local/mesos-credentials.ts';
+import { mesosCredentials } from '../../../src/targets/local/control-plane/mesos-credentials.ts';
 import { leadingMaster } from './leading-master.ts';
 import { readInspectorUrl } from '../../../src/targets/operations/inspector-url.ts';
 import { localCluster } from '../../../src/targets/local/cluster.ts';

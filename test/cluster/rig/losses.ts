@@ -2,11 +2,11 @@
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import { readAuthHeaders } from '../../../src/embedded/mesos/credentials.ts';
-import { clusterPids, removeCgroups, cgroupsOf } from '../../../src/targets/local/cgroups.ts';
+import { clusterPids, removeCgroups, cgroupsOf } from '../../../src/targets/local/host/cgroups.ts';
 import { readDescription, clusterPaths } from '../../../src/targets/local/description.ts';
-import { linksOf, namespacesOf } from '../../../src/targets/local/leftovers.ts';
-import { mesosCredentials } from '../../../src/targets/local/mesos-credentials.ts';
-import { removeFolder, unmountUnder } from '../../../src/targets/local/mounts.ts';
+import { linksOf, namespacesOf } from '../../../src/targets/local/host/leftovers.ts';
+import { mesosCredentials } from '../../../src/targets/local/control-plane/mesos-credentials.ts';
+import { removeFolder, unmountUnder } from '../../../src/targets/local/host/mounts.ts';
 import { tryCommand } from '../../../src/util/process.ts';
 import { slowTest } from '../../support/extent.ts';
 import { until } from '../../support/deadline.ts';

@@ -12,7 +12,7 @@ import { archiveNotebooks, finishFolderRestore, requireEmptyFolder, restoreFolde
 import { restoreShare } from '../../../src/adapters/backup/restore-share.ts';
 import { readSettings } from '../../../src/domain/settings.ts';
 import { clusterPaths, writeDescription, type LocalCluster } from '../../../src/targets/local/description.ts';
-import { removeFolder, unmountUnder } from '../../../src/targets/local/mounts.ts';
+import { removeFolder, unmountUnder } from '../../../src/targets/local/host/mounts.ts';
 import { chooseNotebookDir } from '../../../src/targets/local/notebook-dir/choose.ts';
 import { containerGroups } from '../../../src/domain/containers/id-map.ts';
 import { linkNotebooks, unlinkNotebooks } from '../../../src/targets/local/notebook-dir/link.ts';

@@ -7,7 +7,7 @@ import { issueCertificate, makeTlsAuthority } from '../../../src/adapters/tls/au
 import { listAgents } from '../../../src/api/routes/diagnostics.ts';
 import { localApi } from '../../../src/targets/local/access/api.ts';
 import { readClusterFiles } from '../../../src/targets/local/access/cluster-files.ts';
-import { injectNetworkFault } from '../../../src/targets/local/network-fault.ts';
+import { injectNetworkFault } from '../../../src/targets/local/chaos/network-fault.ts';
 import { command } from '../../../src/util/process.ts';
 import { fullPartition } from '../../../src/verify/chaos/cluster.ts';
 import { until } from '../../support/deadline.ts';

@@ -10,7 +10,7 @@ import { containerLabel } from '../../../src/domain/containers/container-labels.
 import type { Snapshot } from '../../../src/domain/etcd/snapshots.ts';
 import type { ClusterStatus } from '../../../src/domain/monitoring/status.ts';
 import { clusterPaths, servicesFolder } from '../../../src/targets/local/description.ts';
-import { stopService } from '../../../src/targets/local/services.ts';
+import { stopService } from '../../../src/targets/local/host/services.ts';
 import { command } from '../../../src/util/process.ts';
 import { checkedRequest } from '../../support/api/conformance.ts';
 import { assertRefused, main, regent, tryRegent } from '../../support/api/processes.ts';

@@ -4,9 +4,9 @@ import { existsSync, mkdirSync, readdirSync, rmdirSync, writeFileSync } from 'no
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, test } from 'node:test';
 import { clusterPaths } from '../../../src/targets/local/description.ts';
-import { removeClusterLocked } from '../../../src/targets/local/down.ts';
-import { journalOf } from '../../../src/targets/local/journal.ts';
-import { isMountPoint } from '../../../src/targets/local/mounts.ts';
+import { removeClusterLocked } from '../../../src/targets/local/lifecycle/down.ts';
+import { journalOf } from '../../../src/targets/local/host/journal.ts';
+import { isMountPoint } from '../../../src/targets/local/host/mounts.ts';
 import { command, tryCommand } from '../../../src/util/process.ts';
 import { leftovers } from './leftovers.ts';
 import { upkeepLockWaitMs, withLock } from '../../../src/util/lock.ts';

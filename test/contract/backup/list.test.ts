@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { BackupRepository } from '../../../src/adapters/backup/repository.ts';
 import { clusterPaths } from '../../../src/targets/local/description.ts';
-import { emptySavedSettings, writeSavedSettings } from '../../../src/targets/local/saved-settings.ts';
+import { emptySavedSettings, writeSavedSettings } from '../../../src/targets/local/settings/saved-settings.ts';
 import { assertRefused, regent } from '../../support/api/processes.ts';
 import { cluster, newFolder, emptyState } from './fixtures.ts';
 

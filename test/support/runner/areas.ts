@@ -77,7 +77,11 @@ export const areas = {
   },
   backups: { commands: ['backup', 'restore'], paths: /backup|restore/, cases: ['local/backup', 'local/restore'] },
   'earlier versions': { commands: ['versions'], paths: /versions/, cases: ['local/restore'] },
-  'local clusters': { commands: ['down'], paths: /targets\/local\/([^/]+$|lifecycle)|rig\/lifecycle\.test/, cases: ['local/purge'] },
+  'local clusters': {
+    commands: ['down'],
+    paths: /targets\/local\/([^/]+$|(agents|control-plane|docker|host|lifecycle|network|settings|upkeep)\/)|rig\/lifecycle\.test/,
+    cases: ['local/purge'],
+  },
   'a folder as the share': { commands: [], paths: /local\/share\/|storage-folder/, cases: ['local/storage'] },
   'notebook folder': {
     commands: [],

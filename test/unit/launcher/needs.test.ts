@@ -4,7 +4,7 @@ import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { clusterPaths } from '../../../src/targets/local/description.ts';
-import { emptySavedSettings, writeSavedSettings } from '../../../src/targets/local/saved-settings.ts';
+import { emptySavedSettings, writeSavedSettings } from '../../../src/targets/local/settings/saved-settings.ts';
 import { clusterName, CommandCheckout } from './command-checkout.ts';
 import { needsPrivileges } from './fake-checkout.ts';
 

@@ -5,7 +5,7 @@ import { parse, stringify } from 'yaml';
 import { RegentError } from '../../../domain/errors.ts';
 import { hint } from '../../../domain/hint.ts';
 import { readDescription, requireKnownState, clusterPaths, type LocalCluster } from '../description.ts';
-import { readDaemonConfig, readSavedSettings, writeSavedSettings } from '../saved-settings.ts';
+import { readDaemonConfig, readSavedSettings, writeSavedSettings } from '../settings/saved-settings.ts';
 import { settingSpecs, type Settings } from '../../../domain/settings.ts';
 import { requireRoot } from '../../../util/require-root.ts';
 

@@ -1,7 +1,7 @@
 import type { Verification } from '../../../api/routes/diagnostics.ts';
 import { runVerification } from '../../../verify/verification.ts';
 import { withChaosCluster } from '../chaos/cluster.ts';
-import { storageWarnings } from '../storage-health.ts';
+import { storageWarnings } from '../share/storage-health.ts';
 import { readClusterFiles } from './cluster-files.ts';
 
 /** Probes every condition from this process, independently of the daemon. */

@@ -8,10 +8,10 @@ import { toSpec, type ContainerSettings } from '../../../domain/changes/changes.
 import { isActive } from '../../../domain/changes/rollout.ts';
 import { writeDurably } from '../../../util/files.ts';
 import { readDescription, clusterPaths, writeDescription } from '../description.ts';
-import { removeOtherArchives } from '../image-archives.ts';
-import { pruneImages } from '../images.ts';
+import { removeOtherArchives } from '../docker/image-archives.ts';
+import { pruneImages } from '../docker/images.ts';
 import { withLock } from '../../../util/lock.ts';
-import { readDaemonConfig, readSavedSettings, writeSavedSettings, type SettingValues } from '../saved-settings.ts';
+import { readDaemonConfig, readSavedSettings, writeSavedSettings, type SettingValues } from '../settings/saved-settings.ts';
 import { pendingChangeFile } from './watch.ts';
 import { defaultsOf, pickValues } from '../../../domain/settings/effective.ts';
 

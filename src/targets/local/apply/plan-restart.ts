@@ -27,7 +27,7 @@ import { inspectAddress } from '../access/urls.ts';
 import { servicesFolder, type LocalCluster } from '../description.ts';
 import type { MergedSettings } from '../lifecycle/merge-settings.ts';
 import { authorityFileOf, certificateFolder, checkGivenSettings, hasOwnCertificate } from '../lifecycle/start.ts';
-import { servicePid } from '../services.ts';
+import { servicePid } from '../host/services.ts';
 import { upgradeLock } from '../upgrade/record.ts';
 import { requireSameVersion } from '../versions/running.ts';
 import type { Patch } from './pending-change.ts';

@@ -8,12 +8,12 @@ import { createMesosContainers } from '../../../adapters/mesos-containerizer/eng
 import { activeAgents, frameworkTasks } from '../../../adapters/mesos/operator.ts';
 import { connect } from '../../../adapters/ssh/connection.ts';
 import { acrossReload } from '../../../adapters/ssh/reload.ts';
-import { injectNetworkFault } from '../network-fault.ts';
+import { injectNetworkFault } from './network-fault.ts';
 import { servicesFolder } from '../description.ts';
 import { Canary } from '../../../verify/listeners.ts';
-import { controlListeners } from '../listeners.ts';
-import { partStates } from '../part-states.ts';
-import { serviceNames, servicePid } from '../services.ts';
+import { controlListeners } from './listeners.ts';
+import { partStates } from '../access/part-states.ts';
+import { serviceNames, servicePid } from '../host/services.ts';
 import { keyPath, readClusterFiles, socketPath } from '../access/cluster-files.ts';
 import { readToken } from '../lifecycle/start.ts';
 import { Frozen } from './frozen.ts';

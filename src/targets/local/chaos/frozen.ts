@@ -1,5 +1,5 @@
 import { constants } from 'node:os';
-import { signalAll } from '../processes.ts';
+import { signalAll } from '../host/processes.ts';
 
 /** Tracks the processes that were sent SIGSTOP, and resumes them on `thaw`, SIGHUP, SIGINT or SIGTERM. */
 export class Frozen {

@@ -1,12 +1,12 @@
 /** Whether `up` can start with these settings, and with the ones that the cluster has saved. */
 import { existsSync } from 'node:fs';
 import { readSettings, requireSafeAddresses, type Settings } from '../../../domain/settings.ts';
-import { clusterPids } from '../cgroups.ts';
-import { bridgePortChecks, hostChecks, isRoot, needsRoot } from '../host-checks.ts';
+import { clusterPids } from '../host/cgroups.ts';
+import { bridgePortChecks, hostChecks, isRoot, needsRoot } from '../lifecycle/host-checks.ts';
 import { readDescription } from '../description.ts';
 import { chooseNotebookDir } from '../notebook-dir/choose.ts';
 import { limitationsOf, nestedMountWarnings, notebookDirWarnings } from '../notebook-dir/mount.ts';
-import { checkPool, masterPorts } from '../settings.ts';
+import { checkPool, masterPorts } from '../settings/settings.ts';
 import { chooseStorage, sharePath } from '../share/choose-folder.ts';
 import { configPath } from '../access/cluster-files.ts';
 import type { Output } from '../../../util/output.ts';

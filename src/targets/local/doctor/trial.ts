@@ -3,8 +3,8 @@ import { readFileSync } from 'node:fs';
 import type { Settings } from '../../../domain/settings.ts';
 import { missingPrograms } from '../../../provision/checks/host.ts';
 import { programPackages, sharePrograms } from '../../../provision/needs/cluster-host.ts';
-import { isRoot, needsRoot } from '../host-checks.ts';
-import { TrialCluster, type DockerFeatures } from '../trial-cluster.ts';
+import { isRoot, needsRoot } from '../lifecycle/host-checks.ts';
+import { TrialCluster, type DockerFeatures } from './trial-cluster.ts';
 import { error, failure, ok, runChecks, skipped, warning, type Finding, type Result } from '../../../provision/checks/result.ts';
 
 /** After an error in one of these checks, the trial would only repeat it. */

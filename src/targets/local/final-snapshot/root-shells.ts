@@ -5,7 +5,7 @@ import { acrossReload } from '../../../adapters/ssh/reload.ts';
 import { tryCommand, type CommandResult } from '../../../util/process.ts';
 import { shellQuote } from '../../../util/shell.ts';
 import type { LocalCluster } from '../description.ts';
-import { containerPids } from '../replication-block.ts';
+import { containerPids } from './replication-block.ts';
 import { openReadOnlyStore, readAuthority } from '../access/store.ts';
 
 export interface RootShell {

@@ -1,9 +1,9 @@
 /** Installs a local cluster's boot service, and starts and stops the cluster for it. */
 import { RegentError, UsageError } from '../../../domain/errors.ts';
 import { hint } from '../../../domain/hint.ts';
-import { alignBootService, installBootService, requireSystemd } from '../boot-service.ts';
+import { alignBootService, installBootService, requireSystemd } from './boot-service.ts';
 import { readFormerDescription, readDescription, requireKnownState, clusterPaths, servicesFolder } from '../description.ts';
-import { isRunning } from '../services.ts';
+import { isRunning } from '../host/services.ts';
 import { addCommandVersion, runningVersion } from '../versions/running.ts';
 import { commandVersion } from '../../../provision/versions/manifest.ts';
 import { versions } from '../versions/store.ts';

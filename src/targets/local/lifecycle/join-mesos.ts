@@ -6,7 +6,7 @@ import { MachineError, errorMessageOf } from '../../../domain/errors.ts';
 import type { Containerizer } from '../../../domain/mesos/task-info.ts';
 import { poll } from '../../../util/wait.ts';
 import type { LocalCluster } from '../description.ts';
-import { pollStartup } from '../service-logs.ts';
+import { pollStartup } from '../host/service-logs.ts';
 
 /** How long to wait for newly started agents to register. */
 const registrationTimeoutMs = 20_000;

@@ -1,18 +1,18 @@
 /** `rig up`: a local cluster without a daemon or the embedded Mesos, to which users attach their own Mesos. */
 import { UsageError } from '../../../domain/errors.ts';
 import type { Settings } from '../../../domain/settings.ts';
-import { agentCommand } from '../mesos.ts';
+import { agentCommand } from '../control-plane/mesos.ts';
 import type { LocalCluster } from '../description.ts';
 import { notebookDirToStart } from '../notebook-dir/start.ts';
 import { storageToStart } from '../share/choose-folder.ts';
-import { provisionCluster } from '../up.ts';
+import { provisionCluster } from './up.ts';
 import { phasesOf, type Output } from '../../../util/output.ts';
 import { localSettings } from './start-settings.ts';
 import { planStart, savePlan } from './start-plan.ts';
 import type { Options } from '../../../config/options.ts';
 import { provideNeeds } from '../../../provision/needs/needs.ts';
 import { checkHostFor } from '../../../provision/needs/cluster-host.ts';
-import { needsToStart } from '../needs.ts';
+import { needsToStart } from './needs.ts';
 
 export interface Infrastructure {
   readonly cluster: LocalCluster;

@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs';
 import { totalmem } from 'node:os';
 import { UsageError } from '../../../domain/errors.ts';
 import { defaultMemoryMib, readSettings, type Settings, type SettingSource } from '../../../domain/settings.ts';
-import { clusterPids } from '../cgroups.ts';
+import { clusterPids } from '../host/cgroups.ts';
 import { readFormerDescription, readDescription, requireKnownState, clusterPaths, type LocalCluster } from '../description.ts';
 import {
   isFile,
@@ -13,14 +13,14 @@ import {
   writeSavedSettings,
   type SavedSettings,
   type SettingValues,
-} from '../saved-settings.ts';
+} from '../settings/saved-settings.ts';
 import { isCommandInCopy } from '../../../provision/versions/manifest.ts';
 import { readRequirements } from '../../../provision/image/requirements-file.ts';
 import { readConfig } from '../access/cluster-files.ts';
 import { refuseNamedFiles } from '../../host-folders/named-files.ts';
-import { refuseNeighbourPorts } from '../neighbour-ports.ts';
+import { refuseNeighbourPorts } from '../network/neighbour-ports.ts';
 import { restoreRecordPath } from '../restore/record.ts';
-import { shareCacheOf } from '../settings.ts';
+import { shareCacheOf } from '../settings/settings.ts';
 import { mergeKeepingStorage } from '../share/setting.ts';
 import { asOption, howToChange, type MergedSettings } from './merge-settings.ts';
 import type { Output } from '../../../util/output.ts';

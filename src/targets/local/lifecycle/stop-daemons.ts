@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { RegentError } from '../../../domain/errors.ts';
 import { tryCommand } from '../../../util/process.ts';
 import { servicesFolder, type LocalCluster } from '../description.ts';
-import { daemonServices, servicePid, startService, stopService } from '../services.ts';
+import { daemonServices, servicePid, startService, stopService } from '../host/services.ts';
 import { readConfig, socketPath } from '../access/cluster-files.ts';
 import { awaitTearDownReady, tearDownFramework, type RunningDaemon } from '../../operations/tear-down.ts';
 import { openReadOnlyStore } from '../access/store.ts';

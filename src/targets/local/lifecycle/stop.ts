@@ -4,7 +4,7 @@ import { RegentError, errorMessageOf } from '../../../domain/errors.ts';
 import { hint } from '../../../domain/hint.ts';
 import type { Snapshot } from '../../../domain/etcd/snapshots.ts';
 import { settlePendingChange } from '../apply/pending-change.ts';
-import { alignBootService, uninstallBootService, isBootServiceInstalled } from '../boot-service.ts';
+import { alignBootService, uninstallBootService, isBootServiceInstalled } from './boot-service.ts';
 import {
   readDescription,
   readFormerDescription,
@@ -13,12 +13,12 @@ import {
   clusterPaths,
   type LocalCluster,
 } from '../description.ts';
-import { removeClusterLocked, type Removal } from '../down.ts';
-import { markFrameworkRemoved } from '../stale-records.ts';
-import { requestInfraEtcdCheck } from '../infra-etcd-snapshot.ts';
+import { removeClusterLocked, type Removal } from './down.ts';
+import { markFrameworkRemoved } from '../control-plane/stale-records.ts';
+import { requestInfraEtcdCheck } from '../control-plane/infra-etcd-snapshot.ts';
 import { upkeepLockWaitMs, withLock } from '../../../util/lock.ts';
-import { blockReplication, containerPids, unblockReplication } from '../replication-block.ts';
-import { isRunning } from '../services.ts';
+import { blockReplication, containerPids, unblockReplication } from '../final-snapshot/replication-block.ts';
+import { isRunning } from '../host/services.ts';
 import { shareOf } from '../share/share.ts';
 import { keyPath, readConfig } from '../access/cluster-files.ts';
 import { takeFinalSnapshot } from '../final-snapshot/final-snapshot.ts';

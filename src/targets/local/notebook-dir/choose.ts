@@ -8,7 +8,7 @@ import { tryRead } from '../../../util/files.ts';
 import { installationRoot } from '../../../util/installation.ts';
 import { isUserMountPath, readFormerDescription, stateRoot, type NotebookDir } from '../description.ts';
 import { mounts, type Mount } from '../../host-folders/mount-table.ts';
-import { otherClusters } from '../settings.ts';
+import { otherClusters } from '../settings/settings.ts';
 import { readOtherGroups } from './groups.ts';
 import { identityOf, isMountable, requireMountable } from './mount.ts';
 import { refuseNamedFiles } from '../../host-folders/named-files.ts';

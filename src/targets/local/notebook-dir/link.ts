@@ -6,7 +6,7 @@ import { lchownSync, lstatSync, readdirSync, readlinkSync, renameSync, rmdirSync
 import { join } from 'node:path';
 import { notebookDirMountPoint } from '../../../domain/mesos/task-info.ts';
 import { chownShare } from '../../../provision/owned-folder.ts';
-import { agentFolders } from '../agent-mounts.ts';
+import { agentFolders } from '../agents/agent-mounts.ts';
 import type { LocalCluster } from '../description.ts';
 
 const asideName = 'notebooks-on-share';

@@ -13,7 +13,7 @@ import { attempt } from '../../../util/attempt.ts';
 import { freeMibAt } from '../../../util/files.ts';
 import { tryCommand, type CommandResult } from '../../../util/process.ts';
 import type { LocalAgent, LocalCluster, NotebookDir } from '../description.ts';
-import { isMountPoint, mounts } from '../mounts.ts';
+import { isMountPoint, mounts } from '../host/mounts.ts';
 import { collidingPaths, linkedPaths } from './host-paths.ts';
 
 export const identityOf = ({ dev, ino }: BigIntStats): string => `${dev}:${ino}`;

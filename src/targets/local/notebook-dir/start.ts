@@ -1,6 +1,6 @@
 /** The notebook folder of a cluster that `up` starts or completes. */
 import { hint } from '../../../domain/hint.ts';
-import { clusterPids } from '../cgroups.ts';
+import { clusterPids } from '../host/cgroups.ts';
 import { readDescription, readFormerDescription, type NotebookDir } from '../description.ts';
 import type { MergedSettings } from '../lifecycle/merge-settings.ts';
 import { chooseNotebookDir } from './choose.ts';

@@ -6,8 +6,8 @@ import { succeeds } from '../../../util/attempt.ts';
 import { warn, type Output } from '../../../util/output.ts';
 import { isPortFree } from '../../../util/ports.ts';
 import { restoredDefaults, type RestoreJob } from '../../backup/restore-job.ts';
-import { savedSpecs, type SavedSettings, type SettingValues } from '../saved-settings.ts';
-import { checkPool } from '../settings.ts';
+import { savedSpecs, type SavedSettings, type SettingValues } from '../settings/saved-settings.ts';
+import { checkPool } from '../settings/settings.ts';
 
 /** The settings of `run` that describe the site's own Mesos, network and storage. */
 const siteFlags = /^(mesos.*|containerizer|image|pool|storage.*|stall-ms)$/;

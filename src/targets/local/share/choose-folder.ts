@@ -14,11 +14,11 @@ import { isMountPoint } from '../../host-folders/mount-table.ts';
 import { withAncestors } from '../../host-folders/named-files.ts';
 import { overlaps, placeOf } from '../../host-folders/place.ts';
 import { readAccounts, refuseLocation, refuseMissingMount, useSubfolder } from '../../host-folders/refusals.ts';
-import { clusterPids } from '../cgroups.ts';
+import { clusterPids } from '../host/cgroups.ts';
 import { readDescription, readFormerDescription, type StorageFolder } from '../description.ts';
 import { refuseFileSystem, refuseRegentsFiles } from '../notebook-dir/choose.ts';
 import { readRestoreRecord } from '../restore/record.ts';
-import { otherClusters } from '../settings.ts';
+import { otherClusters } from '../settings/settings.ts';
 
 const ifMoved = 'If the files have moved for good, pass --storage again.';
 const giveAnother = 'Give a folder of its own, such as /srv/regent.';

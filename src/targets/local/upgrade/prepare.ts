@@ -1,8 +1,8 @@
 import { command } from '../../../util/process.ts';
 import type { LocalCluster } from '../description.ts';
-import { saveImageArchive } from '../image-archives.ts';
-import { addImage } from '../images.ts';
-import type { LocalSettings } from '../settings.ts';
+import { saveImageArchive } from '../docker/image-archives.ts';
+import { addImage } from '../docker/images.ts';
+import type { LocalSettings } from '../settings/settings.ts';
 import { launcherOf } from '../../../provision/versions/contents.ts';
 import { addCommandVersion } from '../versions/running.ts';
 import { commandVersion } from '../../../provision/versions/manifest.ts';
@@ -10,7 +10,7 @@ import { phasesOf, type Output } from '../../../util/output.ts';
 import { localSettings } from '../lifecycle/start-settings.ts';
 import type { StartPlan } from '../lifecycle/start-plan.ts';
 import { provideNeeds } from '../../../provision/needs/needs.ts';
-import { needsToStart } from '../needs.ts';
+import { needsToStart } from '../lifecycle/needs.ts';
 
 export const prepareStep = 'install this version and its node image beside the running ones';
 

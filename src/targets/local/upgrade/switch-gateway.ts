@@ -2,7 +2,7 @@
 import { existsSync, readdirSync, readFileSync, readlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { servicesFolder, type LocalCluster } from '../description.ts';
-import { addService, removeService, servicePid, signalService, startService } from '../services.ts';
+import { addService, removeService, servicePid, signalService, startService } from '../host/services.ts';
 import { awaitServices, stopProcess, restartService, runsFrom } from './restart.ts';
 import { attempt } from '../../../util/attempt.ts';
 

@@ -5,7 +5,7 @@ import { hint } from '../../../domain/hint.ts';
 import { settingSpecs } from '../../../domain/settings.ts';
 import { installationRoot } from '../../../util/installation.ts';
 import { settlePendingChange } from '../apply/pending-change.ts';
-import { clusterPids } from '../cgroups.ts';
+import { clusterPids } from '../host/cgroups.ts';
 import { readDescription, requireKnownState, type LocalCluster } from '../description.ts';
 import { withLock } from '../../../util/lock.ts';
 import { chooseStrategy, etcdMinorOf } from '../../../provision/versions/compatibility.ts';

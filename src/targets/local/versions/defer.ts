@@ -1,6 +1,6 @@
 import { RegentError } from '../../../domain/errors.ts';
 import { hint } from '../../../domain/hint.ts';
-import { isFile } from '../saved-settings.ts';
+import { isFile } from '../settings/saved-settings.ts';
 import { readUpgradeRecord } from '../upgrade/record.ts';
 import { launcherOf } from '../../../provision/versions/contents.ts';
 import { requireSameVersion, runningVersion } from './running.ts';

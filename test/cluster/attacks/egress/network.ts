@@ -12,7 +12,7 @@ import { policyKey, receiptKey } from '../../../../src/adapters/egress/channel.t
 import type { Site } from '../../../../src/adapters/egress/router/site.ts';
 import { cniConfig, felixProgram, type CalicoNode } from '../../../../src/provision/calico.ts';
 import type { LocalAgent } from '../../../../src/targets/local/description.ts';
-import { agentRules, packetRules } from '../../../../src/targets/local/packet-rules.ts';
+import { agentRules, packetRules } from '../../../../src/targets/local/network/packet-rules.ts';
 import { egressSite } from '../../../../src/targets/servers/parts/egress.ts';
 import { firewall } from '../../../../src/targets/servers/parts/firewall.ts';
 import { gatewayAccount } from '../../../../src/targets/servers/parts/gateway-account.ts';

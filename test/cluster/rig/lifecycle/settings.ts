@@ -7,7 +7,7 @@ import { gunzipSync } from 'node:zlib';
 import { Agent, fetch } from 'undici';
 import { configPath } from '../../../../src/targets/local/access/cluster-files.ts';
 import { readDescription, clusterPaths, servicesFolder } from '../../../../src/targets/local/description.ts';
-import { stopService } from '../../../../src/targets/local/services.ts';
+import { stopService } from '../../../../src/targets/local/host/services.ts';
 import { start } from '../../../contract/servers.ts';
 import { slowTest } from '../../../support/extent.ts';
 import { until } from '../../../support/deadline.ts';

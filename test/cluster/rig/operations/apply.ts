@@ -12,7 +12,7 @@ import { ApiClient } from '../../../../src/api/client.ts';
 import { readClusterFiles, socketPath } from '../../../../src/targets/local/access/cluster-files.ts';
 import type { ChangePlan } from '../../../../src/domain/changes/changes.ts';
 import { clusterPaths } from '../../../../src/targets/local/description.ts';
-import { readSavedSettings } from '../../../../src/targets/local/saved-settings.ts';
+import { readSavedSettings } from '../../../../src/targets/local/settings/saved-settings.ts';
 import { until } from '../../../support/deadline.ts';
 import { healthy, listen, main, name, regent, scratch, tryRegent } from '../test-cluster.ts';
 

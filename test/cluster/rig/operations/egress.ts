@@ -15,7 +15,7 @@ import { daemonSettings } from '../../../../src/daemon/settings.ts';
 import { isInAny } from '../../../../src/domain/egress/addresses.ts';
 import { isOperational, type ClusterStatus } from '../../../../src/domain/monitoring/status.ts';
 import { clusterPaths } from '../../../../src/targets/local/description.ts';
-import { readSavedSettings } from '../../../../src/targets/local/saved-settings.ts';
+import { readSavedSettings } from '../../../../src/targets/local/settings/saved-settings.ts';
 import { NodeRoot } from '../../../contract/ports/real-node.ts';
 import { slowTest } from '../../../support/extent.ts';
 import { GitServer } from '../../../support/git-server.ts';

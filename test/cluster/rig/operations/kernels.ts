@@ -5,7 +5,7 @@ import { GatewayClient } from '../../../../src/adapters/gateway-client.ts';
 import { ApiClient } from '../../../../src/api/client.ts';
 import { readClusterFiles, socketPath } from '../../../../src/targets/local/access/cluster-files.ts';
 import { clusterPaths } from '../../../../src/targets/local/description.ts';
-import { readSavedSettings } from '../../../../src/targets/local/saved-settings.ts';
+import { readSavedSettings } from '../../../../src/targets/local/settings/saved-settings.ts';
 import { slowTest } from '../../../support/extent.ts';
 import { until } from '../../../support/deadline.ts';
 import { healthy, listen, name, regent, tryRegent } from '../test-cluster.ts';

@@ -14,7 +14,7 @@ import { readClusterFiles } from '../../../../src/targets/local/access/cluster-f
 import type { Readiness } from '../../../../src/domain/monitoring/readiness.ts';
 import { brickStates } from '../../../../src/targets/local/share/gluster/bricks.ts';
 import { clusterPaths, servicesFolder } from '../../../../src/targets/local/description.ts';
-import { startService, stopService } from '../../../../src/targets/local/services.ts';
+import { startService, stopService } from '../../../../src/targets/local/host/services.ts';
 import { rules } from '../../../support/alert-rules.ts';
 import { ask, type Answer } from '../../../contract/gateway/fixtures.ts';
 import { until, within } from '../../../support/deadline.ts';

@@ -13,10 +13,10 @@ import { localSettings } from '../../../../src/targets/local/lifecycle/start-set
 import { readSettings } from '../../../../src/domain/settings.ts';
 import type { ClusterStatus } from '../../../../src/domain/monitoring/status.ts';
 import { readDescription, type LocalCluster } from '../../../../src/targets/local/description.ts';
-import { infraEtcdOf } from '../../../../src/targets/local/infra-etcd.ts';
-import { mesosCredentials } from '../../../../src/targets/local/mesos-credentials.ts';
+import { infraEtcdOf } from '../../../../src/targets/local/control-plane/infra-etcd.ts';
+import { mesosCredentials } from '../../../../src/targets/local/control-plane/mesos-credentials.ts';
 import { runQuietly } from '../../../../src/util/phase.ts';
-import { provisionCluster } from '../../../../src/targets/local/up.ts';
+import { provisionCluster } from '../../../../src/targets/local/lifecycle/up.ts';
 import { clusterName } from '../../../support/cluster-name.ts';
 import { regent, startRegent, type Background } from '../../../support/api/processes.ts';
 import { until } from '../../../support/deadline.ts';

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { mkdirSync, mkdtempSync } from 'node:fs';
 import { join } from 'node:path';
-import { removeFolder } from '../../../../src/targets/local/mounts.ts';
+import { removeFolder } from '../../../../src/targets/local/host/mounts.ts';
 import { command } from '../../../../src/util/process.ts';
 import { JupyterClient } from '../../../servers/hosts/site/jupyter-client.ts';
 import { listen, regent } from '../test-cluster.ts';

@@ -13,8 +13,8 @@ import { relocateSettings } from '../../../../src/targets/backup/restore-job.ts'
 import { mergeSettings } from '../../../../src/targets/local/lifecycle/merge-settings.ts';
 import { withFittingMemory } from '../../../../src/targets/local/lifecycle/start-plan.ts';
 import { settingsToRestore } from '../../../../src/targets/local/restore/settings.ts';
-import { readSavedSettings, savedSpecs, writeSavedSettings } from '../../../../src/targets/local/saved-settings.ts';
-import { smallPool } from '../../../../src/targets/local/settings.ts';
+import { readSavedSettings, savedSpecs, writeSavedSettings } from '../../../../src/targets/local/settings/saved-settings.ts';
+import { smallPool } from '../../../../src/targets/local/settings/settings.ts';
 import { liveFlags } from '../../../../src/targets/servers/deployment.ts';
 import { keptSettings, stillApplied } from '../../../../src/targets/servers/workstation/kept-settings.ts';
 import { createOutput } from '../../../../src/util/output.ts';

@@ -12,7 +12,7 @@ import {
   capContainerCpu,
   createServicesCgroup,
   type Hierarchy,
-} from '../../../../src/targets/local/cgroups.ts';
+} from '../../../../src/targets/local/host/cgroups.ts';
 
 /** Temporary folders that stand in for mounted hierarchies. */
 function fake(context: TestContext, ...kinds: readonly Omit<Hierarchy, 'path'>[]): readonly Hierarchy[] {

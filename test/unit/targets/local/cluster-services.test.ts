@@ -4,8 +4,8 @@ import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { clusterServices } from '../../../../src/targets/local/cluster-services.ts';
-import { addService } from '../../../../src/targets/local/services.ts';
+import { clusterServices } from '../../../../src/targets/local/lifecycle/cluster-services.ts';
+import { addService } from '../../../../src/targets/local/host/services.ts';
 
 const runtime = { nodeProgram: 'node', sourceDir: '/source' };
 

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { diskGuard } from '../../../../src/daemon/features/disk-guard.ts';
 import { prepareDaemon } from '../../../../src/targets/daemon-mode.ts';
 import { configPath } from '../../../../src/targets/local/access/cluster-files.ts';
-import { measureWithoutPackages } from '../../../../src/targets/local/disk-guard.ts';
+import { measureWithoutPackages } from '../../../../src/targets/local/upkeep/disk-guard.ts';
 
 test("the user's packages do not count, and the caches are freed before the measurement", async () => {
   const outputs: Readonly<Record<string, string | null>> = { packages: '700\n', all: '5000\n', earlier: '', odd: '-1e9\n', frozen: null };

@@ -3,7 +3,7 @@ import { existsSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { deleteMesosState } from '../../../../src/targets/local/down.ts';
+import { deleteMesosState } from '../../../../src/targets/local/lifecycle/down.ts';
 
 for (const [mesos, stays] of [
   ['embedded', false],

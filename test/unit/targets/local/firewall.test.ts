@@ -1,7 +1,7 @@
 /** Which chains of a host's firewall can drop the traffic on a cluster's bridge, and which rules admit it. */
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { openingRules } from '../../../../src/targets/local/firewall.ts';
+import { openingRules } from '../../../../src/targets/local/network/firewall.ts';
 import { closesLegacy, closingChains } from '../../../../src/adapters/nftables.ts';
 
 const cluster = {

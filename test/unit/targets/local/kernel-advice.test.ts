@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { checkKernel, isRoot } from '../../../../src/targets/local/host-checks.ts';
+import { checkKernel, isRoot } from '../../../../src/targets/local/lifecycle/host-checks.ts';
 
 test('a missing kernel feature and a refused namespace each name their own fix', { skip: !isRoot && 'needs root' }, async (t) => {
   const folder = mkdtempSync(join(tmpdir(), 'regent-kernel-'));

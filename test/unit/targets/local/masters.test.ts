@@ -3,8 +3,8 @@ import assert from 'node:assert/strict';
 import { createServer, type AddressInfo } from 'node:net';
 import { test } from 'node:test';
 import { parseMasters } from '../../../../src/domain/mesos/masters.ts';
-import { openingRules } from '../../../../src/targets/local/firewall.ts';
-import { planCluster, type LocalSettings } from '../../../../src/targets/local/settings.ts';
+import { openingRules } from '../../../../src/targets/local/network/firewall.ts';
+import { planCluster, type LocalSettings } from '../../../../src/targets/local/settings/settings.ts';
 import { zooKeeperMode } from '../../../../src/provision/zookeeper.ts';
 
 const settings: LocalSettings = {

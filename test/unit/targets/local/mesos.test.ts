@@ -4,9 +4,9 @@ import { chmodSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, w
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
-import { createLimitableCgroup } from '../../../../src/targets/local/cgroups.ts';
-import { agentCommand, agentFlags, masterCommand, prepareForMesos, shellLine } from '../../../../src/targets/local/mesos.ts';
-import { planCluster, type LocalSettings } from '../../../../src/targets/local/settings.ts';
+import { createLimitableCgroup } from '../../../../src/targets/local/host/cgroups.ts';
+import { agentCommand, agentFlags, masterCommand, prepareForMesos, shellLine } from '../../../../src/targets/local/control-plane/mesos.ts';
+import { planCluster, type LocalSettings } from '../../../../src/targets/local/settings/settings.ts';
 import type { LocalCluster } from '../../../../src/targets/local/description.ts';
 import { trial } from './trial.ts';
 

@@ -5,7 +5,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { addService } from '../../../../src/targets/local/services.ts';
+import { addService } from '../../../../src/targets/local/host/services.ts';
 
 const root = join(import.meta.dirname, '../../../..');
 

@@ -3,8 +3,8 @@ import { test } from 'node:test';
 import { listedNetworks } from '../../../../src/adapters/egress/listed-networks.ts';
 import type { DaemonContext } from '../../../../src/daemon/context.ts';
 import { hiddenDestinations } from '../../../../src/daemon/features/hidden-destinations.ts';
-import { ownNetworks } from '../../../../src/targets/local/addresses.ts';
-import { planCluster, type HostState } from '../../../../src/targets/local/settings.ts';
+import { ownNetworks } from '../../../../src/targets/local/network/addresses.ts';
+import { planCluster, type HostState } from '../../../../src/targets/local/settings/settings.ts';
 import { trial } from './trial.ts';
 
 async function plan(egress: string, host: Partial<HostState> = {}) {

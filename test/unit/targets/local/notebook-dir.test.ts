@@ -5,7 +5,7 @@ import { prepareDaemon } from '../../../../src/targets/daemon-mode.ts';
 import { refuseLocation, refuseMissingMount } from '../../../../src/targets/host-folders/refusals.ts';
 import { linkedPaths } from '../../../../src/targets/local/notebook-dir/host-paths.ts';
 import { limitationsOf } from '../../../../src/targets/local/notebook-dir/mount.ts';
-import { planCluster } from '../../../../src/targets/local/settings.ts';
+import { planCluster } from '../../../../src/targets/local/settings/settings.ts';
 import { trial } from './trial.ts';
 
 const accounts = [{ uid: 1234, gid: 1234, home: '/regent-test/people/ann' }];

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { planCluster } from '../../../../src/targets/local/settings.ts';
+import { planCluster } from '../../../../src/targets/local/settings/settings.ts';
 import { trial } from './trial.ts';
 
 test('a running cluster keeps its plan, and one of an older release without certificates is refused with a fix', () => {

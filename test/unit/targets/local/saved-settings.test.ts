@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { after, beforeEach, test } from 'node:test';
 import { readSettings } from '../../../../src/domain/settings.ts';
 import { readImageInputs } from '../../../../src/targets/local/lifecycle/start-plan.ts';
-import { preserveSettings, readSavedSettings } from '../../../../src/targets/local/saved-settings.ts';
+import { preserveSettings, readSavedSettings } from '../../../../src/targets/local/settings/saved-settings.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'regent-saved-'));
 const folders = { run: folder, state: folder };

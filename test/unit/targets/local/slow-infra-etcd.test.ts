@@ -6,7 +6,7 @@ import type { AddressInfo } from 'node:net';
 import { test } from 'node:test';
 import { createCalicoDatastore } from '../../../../src/adapters/calico/datastore.ts';
 import { EtcdError } from '../../../../src/adapters/clients/etcd-json.ts';
-import { retryUnanswered } from '../../../../src/targets/local/service-logs.ts';
+import { retryUnanswered } from '../../../../src/targets/local/host/service-logs.ts';
 
 const cluster = { name: `slow${process.pid}`, runDir: '/nonexistent', logDir: '/nonexistent' };
 

@@ -5,14 +5,14 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { Worker } from 'node:worker_threads';
-import { measureStalls, medianStallMs, type StallWorkerData } from '../../../../src/targets/local/stalls.ts';
+import { measureStalls, medianStallMs, type StallWorkerData } from '../../../../src/targets/local/host/stalls.ts';
 
 for (const syncs of [false, true]) {
   test(`stalls are measured ${syncs ? 'with' : 'without'} fsync, and no file is left behind`, async () => {
     const folder = mkdtempSync(join(tmpdir(), 'regent-stalls-'));
     try {
       const seen = new Int32Array(new SharedArrayBuffer(12)).fill(-1);
-      const worker = new Worker(new URL('../../../../src/targets/local/stalls.worker.ts', import.meta.url), {
+      const worker = new Worker(new URL('../../../../src/targets/local/host/stalls.worker.ts', import.meta.url), {
         workerData: { seen, windowMs: 100, folder, syncs } satisfies StallWorkerData,
       });
       assert.deepEqual(await once(worker, 'exit'), [0]);

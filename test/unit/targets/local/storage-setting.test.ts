@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { sourcesOf } from '../../../../src/config/sources.ts';
-import { needsToStart } from '../../../../src/targets/local/needs.ts';
+import { needsToStart } from '../../../../src/targets/local/lifecycle/needs.ts';
 import { mergeKeepingStorage } from '../../../../src/targets/local/share/setting.ts';
 
 const storage = '/srv/regent';

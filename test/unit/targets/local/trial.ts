@@ -1,4 +1,4 @@
-import type { LocalSettings } from '../../../../src/targets/local/settings.ts';
+import type { LocalSettings } from '../../../../src/targets/local/settings/settings.ts';
 
 /** Settings for a cluster that the tests plan but never start. */
 export const trial: LocalSettings = {

@@ -2,7 +2,7 @@
 import { join } from 'node:path';
 import { brickProcess } from '../../../../provision/bricks.ts';
 import { accepts } from '../../../../util/accepts.ts';
-import { agentFolders } from '../../agent-mounts.ts';
+import { agentFolders } from '../../agents/agent-mounts.ts';
 import type { LocalAgent, LocalCluster } from '../../description.ts';
 import type { PartState } from '../../../../domain/monitoring/part-state.ts';
 

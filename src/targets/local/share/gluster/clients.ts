@@ -1,6 +1,6 @@
 /** The GlusterFS clients of a local cluster: one per agent, or with `share-cache` one on the host for all agents. */
 import { bufferOptions, cachedMountOptions, cacheSeconds, mountOptions, staleLimitMs } from '../../../../provision/storage.ts';
-import { agentFolders } from '../../agent-mounts.ts';
+import { agentFolders } from '../../agents/agent-mounts.ts';
 import { bricksOf } from './bricks.ts';
 import type { LocalAgent, LocalCluster } from '../../description.ts';
 

@@ -2,7 +2,7 @@
 import { globSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { writeExecutable } from '../../../../util/files.ts';
-import { agentFolders, nameBinds, writeEnter, type Bind } from '../../agent-mounts.ts';
+import { agentFolders, nameBinds, writeEnter, type Bind } from '../../agents/agent-mounts.ts';
 import type { LocalAgent, LocalCluster } from '../../description.ts';
 
 export function createGlusterFolders(cluster: LocalCluster): void {

@@ -2,7 +2,7 @@
 import { hint } from '../../../../domain/hint.ts';
 import { tryRead } from '../../../../util/files.ts';
 import { servicesFolder, type LocalCluster } from '../../description.ts';
-import { servicePid } from '../../services.ts';
+import { servicePid } from '../../host/services.ts';
 import type { Share } from '../share.ts';
 import { brickOf, bricksOf, brickStates, maxReplica } from './bricks.ts';
 import { shareClients } from './clients.ts';

@@ -9,13 +9,13 @@ import { chownShare } from '../../../../provision/owned-folder.ts';
 import { volumeOptions } from '../../../../provision/storage.ts';
 import { replaceFile, writeDurably, tryRead, tryReadJson } from '../../../../util/files.ts';
 import { tryCommand, type CommandResult } from '../../../../util/process.ts';
-import { agentFolders } from '../../agent-mounts.ts';
+import { agentFolders } from '../../agents/agent-mounts.ts';
 import { brickOf, bricksOf, maxReplica } from './bricks.ts';
 import type { LocalCluster } from '../../description.ts';
-import { isMountPoint } from '../../mounts.ts';
-import { terminateProcesses, processesIn, programOf } from '../../processes.ts';
-import { awaitReady, pollStartup } from '../../service-logs.ts';
-import { addService, isRunning, servicePid, signalService, startService, stopService } from '../../services.ts';
+import { isMountPoint } from '../../host/mounts.ts';
+import { terminateProcesses, processesIn, programOf } from '../../host/processes.ts';
+import { awaitReady, pollStartup } from '../../host/service-logs.ts';
+import { addService, isRunning, servicePid, signalService, startService, stopService } from '../../host/services.ts';
 import { clientAddresses, shareClients, type ShareClient } from './clients.ts';
 import { succeeds } from '../../../../util/attempt.ts';
 

@@ -1,0 +1,31 @@
+/** What must be installed for a local cluster, according to its resolved settings. */
+import { isEtcdInstalled } from '../../../provision/image/etcd-layer.ts';
+import { cacheDirectory, nodeImage, packagesOf, type NotebookPackages } from '../../../provision/image/image.ts';
+import { backupPrograms, type Needs, type Programs } from '../../../provision/needs/needs.ts';
+import { zooKeeperJars } from '../../../provision/zookeeper.ts';
+import { clusterPrograms, sharePrograms } from '../../../provision/needs/cluster-host.ts';
+import type { ImagePlan } from './start-settings.ts';
+
+export const dataPrograms: Programs = { bindfs: 'bindfs' };
+/** Several Mesos masters elect their leader through ZooKeeper. */
+export const zooKeeperPrograms: Programs = { java: 'default-jre-headless', [zooKeeperJars[0]]: 'libzookeeper-java' };
+
+export function needsToStart(plan: ImagePlan): Needs {
+  const { masters, data = [], backupRepository } = plan.settings;
+  const programs = {
+    ...clusterPrograms,
+    ...sharePrograms(plan.settings),
+    ...(masters > 1 && zooKeeperPrograms),
+    ...(data.length > 0 && dataPrograms),
+    ...(backupRepository !== undefined && backupPrograms),
+  };
+  return { programs, page: true, image: imageToBuild(plan) };
+}
+
+/** A running cluster keeps its image. With the user's own archive, a build is needed only for etcd's programs. */
+export function imageToBuild(plan: ImagePlan): NotebookPackages | undefined {
+  const { settings, runningImage, lastImage, imageInputs, previousRequirements } = plan;
+  if (runningImage !== null || lastImage !== undefined) return undefined;
+  if (settings.image !== undefined && isEtcdInstalled(cacheDirectory(), nodeImage().etcdPath)) return undefined;
+  return packagesOf(settings, imageInputs['requirements'], previousRequirements);
+}

@@ -1,0 +1,10 @@
+import { replicasOf, type Replicas } from '../../../domain/jupyter/daemon-report.ts';
+import { shareOf } from './share.ts';
+import { readDescription } from '../description.ts';
+
+export async function localReplicas(name: string): Promise<Replicas> {
+  const cluster = readDescription(name);
+  if (cluster === null) return 'unknown';
+  const bricks = await shareOf(cluster).brickStates();
+  return bricks.length === 0 ? null : replicasOf(bricks.map(({ state }) => state === 'online'));
+}
