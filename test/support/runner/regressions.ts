@@ -18,6 +18,7 @@ const titlesByFile: Readonly<Record<string, readonly string[]>> = {
   'cluster/rig/server-forwarding': ["routes only the cluster's traffic"],
   'cluster/rig/share-cache': ['a brick that missed changes causes no stale read'],
   'cluster/rig/stale-reads': ["synced data is read after the writer's host is lost", 'a heal keeps a synced write'],
+  'cluster/rig/storage-folder/apply': ['apply refuses a file in the share'],
   'cluster/rig/stuck-heal': ['links heal although only brick'],
   'contract/calico-isolation': ['an unlabelled endpoint is reported as open', 'an address alone does not identify an endpoint'],
   'contract/clean-brick': ['at any step, the brick cleanup'],

@@ -34,6 +34,7 @@ import { upkeepLockWaitMs, withLock } from '../../../util/lock.ts';
 import { provideNeeds } from '../../../provision/needs/needs.ts';
 import { dataPrograms, imageToBuild } from '../lifecycle/needs.ts';
 import { flagsWhere, needsRestart, needsStep } from '../../../domain/settings/effects.ts';
+import { refuseFilesInShare } from '../share/choose-folder.ts';
 import { mergeKeepingStorage } from '../share/setting.ts';
 import { resumeRestart } from '../apply/resume-restart.ts';
 
@@ -62,6 +63,7 @@ export async function localRequest({ name, api }: Cluster, options: Options, out
   const merged = mergeKeepingStorage(sources, options, existing, cluster);
   const { settings, explicit, inherited, defaults } = merged;
   if (cluster.notebookDir !== undefined) refuseNamedFiles(cluster.notebookDir.path, settings, options['config']);
+  refuseFilesInShare(cluster, settings, options);
   const isNamed = (flag: string): boolean =>
     !(flag in { ...inherited, ...defaults }) && flag in { ...explicit, ...saved.settings, ...saved.defaults };
 

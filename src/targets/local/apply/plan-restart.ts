@@ -65,12 +65,14 @@ export async function planRestart(merged: MergedSettings, saved: Patch, options:
       needsRestart(spec) &&
       (!isSame(before[spec.key], after[spec.key]) || (filesReadOnce.includes(spec.flag) && options[spec.key] !== undefined)),
   );
+  // A file whose path is unchanged may have been edited.
+  const namesFile = flagsWhere(({ isPath }) => isPath !== undefined).some((flag) => flag in saved);
+  if (flags.length > 0 || namesFile) await checkGivenSettings({ ...merged, settings: after });
   if (flags.length === 0) return null;
 
   if (cluster.isVersioned !== true) throw upgradeRequired(name);
   requireSameVersion(name);
   requireSafeAddresses(after);
-  await checkGivenSettings({ ...merged, settings: after });
   await checkNewPorts(before, after);
   const { rollout, applied } = await requireSettled(name);
   const patchOf = (settings: Settings): Patch => Object.fromEntries(flags.map((flag) => [flag, valuesOf(settings)[flag] ?? null]));

@@ -11,11 +11,11 @@ import { attempt } from '../../../util/attempt.ts';
 import { tryRead } from '../../../util/files.ts';
 import { shellQuote } from '../../../util/shell.ts';
 import { isMountPoint } from '../../host-folders/mount-table.ts';
-import { withAncestors } from '../../host-folders/named-files.ts';
+import { refuseNamedFiles, withAncestors } from '../../host-folders/named-files.ts';
 import { overlaps, placeOf } from '../../host-folders/place.ts';
 import { readAccounts, refuseLocation, refuseMissingMount, useSubfolder } from '../../host-folders/refusals.ts';
 import { clusterPids } from '../host/cgroups.ts';
-import { readDescription, readFormerDescription, type StorageFolder } from '../description.ts';
+import { readDescription, readFormerDescription, type LocalCluster, type StorageFolder } from '../description.ts';
 import { refuseFileSystem, refuseRegentsFiles } from '../notebook-dir/choose.ts';
 import { readRestoreRecord } from '../restore/record.ts';
 import { otherClusters } from '../settings/settings.ts';
@@ -40,10 +40,17 @@ export function checkAsStorage(check: () => void, next?: string): void {
   }
 }
 
+/** Rejects new settings of a running cluster that name a file in its share. */
+export function refuseFilesInShare({ storage }: Pick<LocalCluster, 'storage'>, settings: Settings, options: Options): void {
+  if (storage !== undefined) checkAsStorage(() => refuseNamedFiles(sharePath(storage), settings, options['config']));
+}
+
 /** Like `chooseStorage`, except that a running cluster keeps the folder that it has mounted. */
 export async function storageToStart(settings: Settings, options: Options): Promise<StorageFolder | undefined> {
   const running = clusterPids(settings.name).length === 0 ? null : readDescription(settings.name);
-  return running === null ? chooseStorage(settings, options) : running.storage;
+  if (running === null) return chooseStorage(settings, options);
+  refuseFilesInShare(running, settings, options);
+  return running.storage;
 }
 
 /** Like `chooseStorage`, for a restore. Its share must be empty, and the setting may come from the backup. */
