@@ -6,6 +6,7 @@ import { settingSpecs, type Settings } from '../../domain/settings.ts';
 import { readKeyFile } from '../store/key-file.ts';
 import { isPlainName, type ClusterState } from './manifest.ts';
 import { defaultsOf, pickValues, valuesOf, withoutIdleCache, type SettingValues } from '../../domain/settings/effective.ts';
+import { isChangedByApi } from '../../domain/settings/effects.ts';
 
 type Saved = Pick<ClusterState, 'settings' | 'defaults' | 'addresses'> & { readonly imageInputs: Readonly<Record<string, string>> };
 
@@ -41,7 +42,9 @@ export function readHostFiles(
   const saved = isLocal ? readSaved(stateFolder) : null;
   const settings: Readonly<Record<string, string>> = {
     ...pickValues(deployed?.values ?? {}, ({ commands }) => commands.includes('up') && !commands.includes('run')),
-    ...(saved?.settings ?? pickValues(valuesOf(effective), ({ fallback }, value) => value !== String(fallback))),
+    ...(saved === null
+      ? pickValues(valuesOf(effective), ({ fallback }, value) => value !== String(fallback))
+      : { ...saved.settings, ...unsavedChanges(effective, saved) }),
     nodes: String(effective.nodes),
     // Release 0.6.0 ignores `defaults`, and would restore the cluster with only the proxy.
     ...(effective.egressMode === 'routed' && { 'egress-mode': 'routed' }),
@@ -68,6 +71,12 @@ export function readHostFiles(
     addresses: saved?.addresses ?? {},
     tlsFiles: isLocal ? readFolder(join(stateFolder, 'tls')) : {},
   };
+}
+
+/** The values that were sent directly to the API. The setting `image` of a local cluster names an archive, and the API's only a tag. */
+function unsavedChanges(effective: Settings, { settings, defaults = valuesOf(effective) }: Saved): SettingValues {
+  const known = { ...defaults, ...settings };
+  return pickValues(valuesOf(effective), (spec, value) => isChangedByApi(spec) && spec.flag !== 'image' && value !== known[spec.flag]);
 }
 
 export const isFile = (path: string): boolean => existsSync(path) && statSync(path).isFile();
