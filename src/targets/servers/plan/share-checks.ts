@@ -14,7 +14,8 @@ const spreadOnGluster = warning(
 
 /** A failed test is only a warning for a cluster that has data, which must remain able to repair and upgrade itself. */
 export async function examineShare({ fleet, target: { deployment } }: Plan, skipsTest = false): Promise<readonly Finding[]> {
-  if (usesGluster(deployment)) return deployment.values['kernels'] === 'spread' ? [{ id: 'kernels', ...spreadOnGluster }] : [];
+  const { kernels } = { ...deployment.values, ...deployment.applied };
+  if (usesGluster(deployment)) return kernels === 'spread' ? [{ id: 'kernels', ...spreadOnGluster }] : [];
   if (skipsTest) return [];
   const share = siteShare(deployment);
   const servers = fleet.listed.map(({ server }) => server);
