@@ -9,7 +9,7 @@ import { Ajv } from 'ajv';
 import { Command } from 'commander';
 import { parse } from 'yaml';
 import { ensureKeyFile } from '../../../src/adapters/store/key-file.ts';
-import { mergeSettings } from '../../../src/targets/local/lifecycle/merge-settings.ts';
+import { mergeSettings } from '../../../src/targets/local/settings/merge-settings.ts';
 import { integerOption } from '../../../src/cli/integer-option.ts';
 import { withSettings } from '../../../src/cli/program/options.ts';
 import { timeoutMsOf } from '../../../src/targets/operations/deadline.ts';

@@ -20,7 +20,7 @@ import { changeOf, type ChangeRequest } from '../../operations/change-request.ts
 import { readClusterFiles } from './cluster-files.ts';
 import type { Options } from '../../../config/options.ts';
 import type { Cluster } from '../../target.ts';
-import { droppedBy, type MergedSettings } from '../lifecycle/merge-settings.ts';
+import { droppedBy, type MergedSettings } from '../settings/merge-settings.ts';
 import { refuseNamedFiles } from '../../host-folders/named-files.ts';
 import { phasesOf, type Output } from '../../../util/output.ts';
 import { localSettings } from '../lifecycle/start-settings.ts';

@@ -7,7 +7,7 @@ import { existingParent, writeDurably } from '../../../util/files.ts';
 import { installationRoot } from '../../../util/installation.ts';
 import { chooseDataFolders, isInside } from '../../data-folders/choose.ts';
 import { clusterPaths, servicesFolder, type LocalCluster } from '../description.ts';
-import type { MergedSettings } from '../lifecycle/merge-settings.ts';
+import type { MergedSettings } from '../settings/merge-settings.ts';
 import { pollStartup } from '../host/service-logs.ts';
 import { addService, removeService, startService } from '../host/services.ts';
 import { versions } from '../versions/store.ts';

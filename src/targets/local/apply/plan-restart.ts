@@ -25,7 +25,7 @@ import { readClusterFiles } from '../access/cluster-files.ts';
 import { upgradeRequired } from '../access/earlier-release.ts';
 import { inspectAddress } from '../access/urls.ts';
 import { servicesFolder, type LocalCluster } from '../description.ts';
-import type { MergedSettings } from '../lifecycle/merge-settings.ts';
+import type { MergedSettings } from '../settings/merge-settings.ts';
 import { authorityFileOf, certificateFolder, checkGivenSettings, hasOwnCertificate } from '../lifecycle/start.ts';
 import { servicePid } from '../host/services.ts';
 import { upgradeLock } from '../upgrade/record.ts';

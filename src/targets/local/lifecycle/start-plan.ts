@@ -22,7 +22,7 @@ import { refuseNeighbourPorts } from '../network/neighbour-ports.ts';
 import { restoreRecordPath } from '../restore/record.ts';
 import { shareCacheOf } from '../settings/settings.ts';
 import { mergeKeepingStorage } from '../share/setting.ts';
-import { asOption, howToChange, type MergedSettings } from './merge-settings.ts';
+import { asOption, howToChange, type MergedSettings } from '../settings/merge-settings.ts';
 import type { Output } from '../../../util/output.ts';
 import { imageArchive } from '../../../provision/image/provide.ts';
 import { sourcesOf } from '../../../config/sources.ts';

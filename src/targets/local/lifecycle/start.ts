@@ -36,7 +36,7 @@ import { checkBackupSettings, concludeRestore } from '../restore/start-checks.ts
 import { keyPath, loginKeyPath, recordSize, socketPath, writeConfig } from '../access/cluster-files.ts';
 import { phasesOf, Progress, type Output } from '../../../util/output.ts';
 import { findMaster, joinMesos } from './join-mesos.ts';
-import type { MergedSettings } from './merge-settings.ts';
+import type { MergedSettings } from '../settings/merge-settings.ts';
 import { hiddenDestinationWarnings } from '../../../domain/egress/own-networks.ts';
 import { ownNetworks } from '../network/addresses.ts';
 import { localSettings } from './start-settings.ts';

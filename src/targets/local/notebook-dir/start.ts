@@ -2,7 +2,7 @@
 import { hint } from '../../../domain/hint.ts';
 import { clusterPids } from '../host/cgroups.ts';
 import { readDescription, readFormerDescription, type NotebookDir } from '../description.ts';
-import type { MergedSettings } from '../lifecycle/merge-settings.ts';
+import type { MergedSettings } from '../settings/merge-settings.ts';
 import { chooseNotebookDir } from './choose.ts';
 import { limitationsOf } from './mount.ts';
 

@@ -3,7 +3,7 @@ import { rmSync } from 'node:fs';
 import { configuredAccess, refusePurgedPath, requirePasswordFile } from '../../../adapters/backup/access.ts';
 import { RegentError } from '../../../domain/errors.ts';
 import { hint } from '../../../domain/hint.ts';
-import type { MergedSettings } from '../lifecycle/merge-settings.ts';
+import type { MergedSettings } from '../settings/merge-settings.ts';
 import { readRestoreRecord, restoreRecordPath } from './record.ts';
 
 /** Reads the files only when a backup setting is given: a file that is lost later fails the backups, but not the cluster. */

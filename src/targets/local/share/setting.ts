@@ -5,7 +5,7 @@ import { hint } from '../../../domain/hint.ts';
 import { readSettings, type SettingSource } from '../../../domain/settings.ts';
 import { shellQuote } from '../../../util/shell.ts';
 import type { LocalCluster } from '../description.ts';
-import { droppedBy, mergeSettings, type ExistingSettings, type MergedSettings } from '../lifecycle/merge-settings.ts';
+import { droppedBy, mergeSettings, type ExistingSettings, type MergedSettings } from '../settings/merge-settings.ts';
 
 /** The commands that move a cluster to another storage, and keep the original until the copy runs. @param wanted `undefined` for GlusterFS */
 function howToMove(name: string, wanted: string | undefined): string {

@@ -10,7 +10,7 @@ import { formats } from '../../../../src/domain/formats.ts';
 import { readSettings, type SettingSpec } from '../../../../src/domain/settings.ts';
 import { defaultsOf, valuesOf, type SettingValues } from '../../../../src/domain/settings/effective.ts';
 import { relocateSettings } from '../../../../src/targets/backup/restore-job.ts';
-import { mergeSettings } from '../../../../src/targets/local/lifecycle/merge-settings.ts';
+import { mergeSettings } from '../../../../src/targets/local/settings/merge-settings.ts';
 import { withFittingMemory } from '../../../../src/targets/local/lifecycle/start-plan.ts';
 import { settingsToRestore } from '../../../../src/targets/local/restore/settings.ts';
 import { readSavedSettings, savedSpecs, writeSavedSettings } from '../../../../src/targets/local/settings/saved-settings.ts';

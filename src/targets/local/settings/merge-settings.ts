@@ -12,7 +12,7 @@ import {
 } from '../../../domain/settings.ts';
 import { excerpt, suggestSetting } from '../../../domain/settings/messages.ts';
 import { shellQuote } from '../../../util/shell.ts';
-import { savedSpecs, type SettingValues } from '../settings/saved-settings.ts';
+import { savedSpecs, type SettingValues } from './saved-settings.ts';
 import { pickValues, shownValue } from '../../../domain/settings/effective.ts';
 
 export interface ExistingSettings {
