@@ -5,7 +5,8 @@ import { describeRestore, type EtcdRestore } from '../../domain/etcd/snapshots.t
 import { exitOnInterrupt } from '../../util/interrupted.ts';
 import { printResult, type Output } from '../../util/output.ts';
 import { sourcesOf } from '../../config/sources.ts';
-import { authorityFileOf, startCluster, type StartedCluster } from '../../targets/local/lifecycle/start.ts';
+import { authorityFileOf } from '../../targets/local/lifecycle/certificate.ts';
+import { startCluster, type StartedCluster } from '../../targets/local/lifecycle/start.ts';
 import type { Options } from '../../config/options.ts';
 import { deferToRunningVersion } from '../../targets/local/versions/defer.ts';
 import { readInspectorUrl } from '../../targets/operations/inspector-url.ts';

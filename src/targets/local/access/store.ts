@@ -17,6 +17,14 @@ export function openReadOnlyStore({ name, infraEtcd }: LocalCluster): ClusterSto
   return createClusterStore({ endpoints: infraEtcd, clusterName: name, keyFile: keyPath(name), readOnly: true });
 }
 
+/** Reads Jupyter's token from the store. Any account that can read the key file may have it. */
+export async function readToken(cluster: LocalCluster, keyFile: string): Promise<string> {
+  const store = createClusterStore({ endpoints: cluster.infraEtcd, clusterName: cluster.name, keyFile, readOnly: true });
+  return store.secret('jupyter-token', () =>
+    Promise.reject(new RegentError('REGENT_NOT_UP', 'the cluster has no token yet', { next: 'Run `./regent up`.' })),
+  );
+}
+
 /** Reads the cluster's SSH certificate authorities. Rejects instead of creating missing ones. */
 export function readAuthority(clusterName: string, store: ClusterStore): Promise<Authority> {
   return openAuthority(clusterName, onlyRead(clusterName, store));

@@ -15,7 +15,8 @@ import { followRollout, rollOut, statusWithRetry } from '../../operations/rollou
 import { localApi, readStatus } from '../access/api.ts';
 import { readClusterFiles, socketPath } from '../access/cluster-files.ts';
 import { servicesFolder, type LocalCluster } from '../description.ts';
-import { addClusterServices, certificateFor, hasOwnCertificate } from '../lifecycle/start.ts';
+import { addClusterServices } from '../lifecycle/cluster-services.ts';
+import { certificateFor, hasOwnCertificate } from '../lifecycle/certificate.ts';
 import { daemonServices, removeService, servicePid } from '../host/services.ts';
 import { daemonNames } from '../settings/settings.ts';
 import { awaitServices, healthProblem, restartService } from '../upgrade/restart.ts';

@@ -67,44 +67,60 @@ export function provisionCluster(
 }
 
 async function createCluster(settings: LocalSettings, phase: Phase, warn: (sentence: string) => void): Promise<LocalCluster> {
-  const nothingRan = clusterPids(settings.name).length === 0;
-  const imagePath = settings.isVersioned === true ? savedArchivePath(settings.name, settings.imageTag) : settings.imagePath;
-  const cluster = await phase('agents', async () => {
-    await prepare(settings);
-    await unblockReplication(settings.name);
-    const { cluster: claimed, journal } = await withLock(machineLock, 20_000, () => allocateCluster(settings));
-    if (settings.isVersioned === true) await installVersion(settings, nothingRan);
-    if (nothingRan) await migrateContainerdRoot(claimed, warn);
-    await createNetwork(claimed, journal);
-    await createAgentFolders(claimed, journal);
-    await mountNotebookDir(claimed);
-    if (claimed.mesos === 'external') {
-      for (const agent of claimed.agents) createLimitableCgroup(mesosCgroup(claimed, agent));
-      prepareForMesos(claimed, { ...settings, imagePath });
-    }
-    await supervise(claimed, (services) => addServices(claimed, services, settings));
-    return claimed;
-  });
-  const services = servicesFolder(cluster);
+  const provisioning = { settings, nothingRan: clusterPids(settings.name).length === 0, warn };
+  const cluster = await phase('agents', () => createAgents(provisioning));
   const share = shareOf(cluster);
+  const controlPlane = cluster.mesos === 'embedded' ? 'infra etcd, Calico and Mesos' : 'infra etcd and Calico';
   await Promise.all([
-    phase(`shared storage (${share.title})`, () => share.start(services)),
-    phase('Docker engine and node image', async () => {
-      await startDocker(cluster, services);
-      if (nothingRan) await dropOutdatedImage(cluster, settings.imageTag, settings.imagePath);
-      await loadImage(cluster, settings);
-    }),
-    phase(cluster.mesos === 'embedded' ? 'infra etcd, Calico and Mesos' : 'infra etcd and Calico', async () => {
-      const lost = nothingRan ? await repairStore(cluster, settings) : null;
-      if (lost !== null) warn(lost);
-      await startControlPlane(cluster, services);
-      await startCalico(cluster, services, settings);
-      await awaitControlPlane(cluster);
-      await retryUnanswered(cluster, () => deleteStaleRecords(cluster));
-    }),
+    phase(`shared storage (${share.title})`, () => share.start(servicesFolder(cluster))),
+    phase('Docker engine and node image', () => provisionDocker(cluster, provisioning)),
+    phase(controlPlane, () => provisionControlPlane(cluster, provisioning)),
   ]);
   for (const note of arrangeNotebooks(cluster)) warn(note);
   return cluster;
+}
+
+/** What the phases of `createCluster` share. */
+interface Provisioning {
+  readonly settings: LocalSettings;
+  /** Whether none of the cluster's processes was alive before the first phase. */
+  readonly nothingRan: boolean;
+  readonly warn: (sentence: string) => void;
+}
+
+/** Allocates the cluster, creates its network and folders, and starts runit. */
+async function createAgents({ settings, nothingRan, warn }: Provisioning): Promise<LocalCluster> {
+  const imagePath = settings.isVersioned === true ? savedArchivePath(settings.name, settings.imageTag) : settings.imagePath;
+  await prepare(settings);
+  await unblockReplication(settings.name);
+  const { cluster, journal } = await withLock(machineLock, 20_000, () => allocateCluster(settings));
+  if (settings.isVersioned === true) await installVersion(settings, nothingRan);
+  if (nothingRan) await migrateContainerdRoot(cluster, warn);
+  await createNetwork(cluster, journal);
+  await createAgentFolders(cluster, journal);
+  await mountNotebookDir(cluster);
+  if (cluster.mesos === 'external') {
+    for (const agent of cluster.agents) createLimitableCgroup(mesosCgroup(cluster, agent));
+    prepareForMesos(cluster, { ...settings, imagePath });
+  }
+  await supervise(cluster, (services) => addServices(cluster, services, settings));
+  return cluster;
+}
+
+async function provisionDocker(cluster: LocalCluster, { settings, nothingRan }: Provisioning): Promise<void> {
+  await startDocker(cluster, servicesFolder(cluster));
+  if (nothingRan) await dropOutdatedImage(cluster, settings.imageTag, settings.imagePath);
+  await loadImage(cluster, settings);
+}
+
+async function provisionControlPlane(cluster: LocalCluster, { settings, nothingRan, warn }: Provisioning): Promise<void> {
+  const services = servicesFolder(cluster);
+  const lost = nothingRan ? await repairStore(cluster, settings) : null;
+  if (lost !== null) warn(lost);
+  await startControlPlane(cluster, services);
+  await startCalico(cluster, services, settings);
+  await awaitControlPlane(cluster);
+  await retryUnanswered(cluster, () => deleteStaleRecords(cluster));
 }
 
 /**

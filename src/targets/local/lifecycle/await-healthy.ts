@@ -1,0 +1,38 @@
+/** Waits until the daemon of a started cluster reports it as healthy. */
+import { RegentError } from '../../../domain/errors.ts';
+import { hint } from '../../../domain/hint.ts';
+import { isOperational, type ClusterStatus } from '../../../domain/monitoring/status.ts';
+import type { Progress } from '../../../util/output.ts';
+import { readStatus } from '../access/api.ts';
+import { socketPath } from '../access/cluster-files.ts';
+import type { LocalCluster } from '../description.ts';
+import { logTail, pollStartup } from '../host/service-logs.ts';
+
+/** How long the cluster may take to become healthy once its infrastructure is ready. */
+const healthyTimeoutMs = 120_000;
+/** A status request costs the daemon several milliseconds, so frequent requests delay the start that they wait for. */
+const statusIntervalMs = 200;
+/** An overloaded daemon responds late, and repeating the request would only add to its work. */
+const statusTimeoutMs = 30_000;
+
+/** @throws {RegentError} `REGENT_NOT_WHOLE` if the cluster does not become healthy in time */
+export async function awaitHealthy(cluster: LocalCluster, progress: Progress): Promise<ClusterStatus> {
+  const beganMs = performance.now();
+  const probe = async (): Promise<ClusterStatus | null> => {
+    const status = await readStatus(socketPath(cluster.name), statusTimeoutMs);
+    const sentence = status?.waitingFor.at(0);
+    // Show only the first sentence. The rest is advice, which matters only if the wait persists.
+    if (sentence !== undefined) progress.detail(sentence.split(/\. (?=[A-Z])/)[0] ?? sentence);
+    return status;
+  };
+  const last = await pollStartup(cluster, probe, (status) => status !== null && isOperational(status), healthyTimeoutMs, statusIntervalMs);
+  if (last !== null && isOperational(last)) return last;
+  throw new RegentError(
+    'REGENT_NOT_WHOLE',
+    `the cluster is not healthy after ${Math.round((performance.now() - beganMs) / 1000)} s: ` +
+      `${last?.waitingFor.at(0) ?? `the daemon is not responding${logTail(cluster, 'daemon')}`}`,
+    {
+      next: `Regent keeps trying. Check ${hint('status', cluster.name)} and ${hint('logs daemon', cluster.name)}.`,
+    },
+  );
+}
