@@ -2,10 +2,19 @@
 import { request } from 'undici';
 import { RegentError } from '../../domain/errors.ts';
 import { jupyterPort } from '../../domain/jupyter/jupyter-route.ts';
+import { unstretched, type Stretch } from '../../domain/monitoring/host-load.ts';
 import type { Node } from '../../ports/node-shell.ts';
 import type { Credentials } from './credentials.ts';
 import { controlSocket, type JupyterOptions } from './jupyter-config.ts';
 import type { ConnectionPool } from './pool.ts';
+
+/** The timeout of each part of a probe's response, and the deadline of the whole probe. */
+const probeTimeoutMs = 2_000;
+const probeDeadlineMs = 2_500;
+
+interface ProbeOptions extends JupyterOptions {
+  readonly stretch?: Stretch;
+}
 
 /** These commands also work on a container that this daemon has not provisioned. */
 export interface TokenCommands {
@@ -24,7 +33,7 @@ export type LoginCheck = (node: Node, signal: AbortSignal) => Promise<number | n
 export function tokenCommands(
   pool: ConnectionPool,
   credentials: Credentials,
-  options: JupyterOptions,
+  options: ProbeOptions,
 ): TokenCommands & { readonly checkLogin: LoginCheck } {
   const reload = async (node: Node, signal: AbortSignal): Promise<string | null> =>
     (await pool.connection(node, signal)).ask(controlSocket, 'reload', signal);
@@ -60,13 +69,15 @@ export function tokenCommands(
  * Probes Jupyter, and returns the HTTP status, or `null` if there is no response. Avoids /api/status, which queries the kernels and fails
  * while one starts or exits.
  */
-async function httpStatus(address: string, { jupyterToken: token, baseUrl = '/' }: JupyterOptions): Promise<number | null> {
+async function httpStatus(address: string, options: ProbeOptions): Promise<number | null> {
+  const { jupyterToken: token, baseUrl = '/', stretch = unstretched } = options;
+  const timeoutMs = stretch(probeTimeoutMs);
   try {
     const { statusCode, body } = await request(`http://${address}:${jupyterPort}${baseUrl}api/me`, {
       headers: { authorization: `token ${token}` },
-      headersTimeout: 2_000,
-      bodyTimeout: 2_000,
-      signal: AbortSignal.timeout(2_500),
+      headersTimeout: timeoutMs,
+      bodyTimeout: timeoutMs,
+      signal: AbortSignal.timeout(stretch(probeDeadlineMs)),
     });
     await body.dump();
     return statusCode;

@@ -58,3 +58,14 @@ test('login checks share one connection, even if the response is large', async (
   setGlobalDispatcher(new Agent({ factory: () => new Client(`http://127.0.0.1:${port}`) }));
   assert.deepEqual([await checkLogin(node, signal), await checkLogin(node, signal), connections], [200, 200, 1]);
 });
+
+test("a login check's timeout follows the host's load", async () => {
+  const agent = new MockAgent();
+  agent.disableNetConnect();
+  setGlobalDispatcher(agent);
+  agent.get(`http://${node.address}:8888`).intercept({ path: '/api/me' }).reply(200).delay(300).times(2);
+  const { pool, credentials } = scriptedPool({});
+  const check = (timeoutMs: number): Promise<number | null> =>
+    tokenCommands(pool, credentials, { jupyterToken: 'new', cookieSecret: '', stretch: () => timeoutMs }).checkLogin(node, signal);
+  assert.deepEqual([await check(1), await check(60_000)], [null, 200]);
+});
