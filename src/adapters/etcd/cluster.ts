@@ -9,6 +9,7 @@ import type { EtcdCluster, EtcdEndpoint } from '../../ports/etcd-cluster.ts';
 import type { EtcdAuthority } from './authority.ts';
 import { EtcdClients } from './clients.ts';
 import { callElection } from './peer.ts';
+import { StatusClient } from './status-client.ts';
 
 /** The TTL of a probe's key in seconds, longer than any probe takes. */
 const probeLeaseS = 60;
@@ -24,6 +25,7 @@ const next = 'Check that the containers are running: `./regent status`.';
 
 export function createEtcdCluster(members: Pick<EtcdAuthority, 'issueClient'>, stretch = unstretched): EtcdCluster {
   const clients = new EtcdClients(members);
+  const statusClient = new StatusClient(clients.access);
 
   const shortDeadline = (): { deadline: number } => ({ deadline: Date.now() + stretch(membershipTimeoutMs) });
 
@@ -53,26 +55,11 @@ export function createEtcdCluster(members: Pick<EtcdAuthority, 'issueClient'>, s
     async statuses(endpoints, timeoutMs, isEnough = () => false) {
       const responses: MemberStatus[] = [];
       await new Promise<void>((resolve) => {
-        const requests = endpoints.map(async ({ taskId, address }) => {
-          try {
-            const { header, leader, raftTerm, raftIndex, isLearner, errors } = await clients.at(address).maintenance.status({
-              deadline: Date.now() + timeoutMs,
-            });
-            responses.push({
-              taskId,
-              memberId: header.member_id,
-              leaderId: leader,
-              raftTerm,
-              isLearner,
-              raftIndex,
-              revision: header.revision,
-              clusterId: header.cluster_id,
-              alarms: errors.flatMap((message) => /alarm:(\w+)/.exec(message)?.[1] ?? []),
-            });
-            if (isEnough(responses)) resolve();
-          } catch {
-            // An unresponsive member is omitted from the result.
-          }
+        const requests = endpoints.map(async (endpoint) => {
+          const status = await statusClient.status(endpoint, timeoutMs);
+          if (status === null) return;
+          responses.push(status);
+          if (isEnough(responses)) resolve();
         });
         void Promise.all(requests).then(() => resolve());
       });
@@ -139,9 +126,16 @@ export function createEtcdCluster(members: Pick<EtcdAuthority, 'issueClient'>, s
       }
     },
 
-    forget: (address) => clients.forget(address),
+    forget(address) {
+      clients.forget(address);
+      statusClient.forget(address);
+    },
 
-    close: () => Promise.resolve(clients.close()),
+    close() {
+      clients.close();
+      statusClient.close();
+      return Promise.resolve();
+    },
   };
 }
 
