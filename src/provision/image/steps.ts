@@ -8,6 +8,7 @@ import { promisify } from 'node:util';
 
 import { MachineError } from '../../domain/errors.ts';
 import { programEnvironment } from '../../util/program-environment.ts';
+import { yieldingToClusters } from '../low-priority.ts';
 import { imageSources } from './image.ts';
 
 const maxAttempts = 3;
@@ -80,7 +81,7 @@ export async function run(program: string, args: string[], { folder, usesApt = f
     ...(folder !== undefined && { TMPDIR: folder }),
   };
   const wrappers = [...(folder === undefined ? [] : ['in-build-folder.sh']), ...(usesApt ? ['with-debian-keys.sh'] : [])];
-  const [command = program, ...rest] = [...wrappers.map((script) => join(imageSources, script)), program, ...args];
+  const [command = program, ...rest] = yieldingToClusters([...wrappers.map((script) => join(imageSources, script)), program, ...args]);
   return new Promise((resolve, reject) => {
     // In `/`, a program finds none of the caller's settings.
     const child = spawn(command, rest, { cwd: '/', stdio: ['ignore', 'pipe', 'pipe', heldLock.getStore()], env });

@@ -9,6 +9,7 @@ import { flock } from '../../util/lock.ts';
 import { command, exitOf } from '../../util/process.ts';
 import { checkDisk } from '../checks/host.ts';
 import { heldLock } from '../image/steps.ts';
+import { yieldingToClusters } from '../low-priority.ts';
 
 export type Log = (line: string) => void;
 
@@ -62,7 +63,8 @@ export class Installer {
   /** Runs a program in `/`, where it finds none of the caller's settings. It inherits the lock, because it may outlive this process. */
   execute(program: string, args: readonly string[]): ReturnType<typeof exitOf> {
     const env = { ...process.env, REGENT_CACHE: this.cache };
-    const child = spawn(program, args, { cwd: '/', env, stdio: ['ignore', 'pipe', 'pipe', heldLock.getStore()] });
+    const [first = program, ...rest] = yieldingToClusters([program, ...args]);
+    const child = spawn(first, rest, { cwd: '/', env, stdio: ['ignore', 'pipe', 'pipe', heldLock.getStore()] });
     if (child.stdout !== null) createInterface({ input: child.stdout }).on('line', this.log);
     return exitOf(child);
   }

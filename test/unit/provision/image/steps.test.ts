@@ -1,6 +1,13 @@
 import assert from 'node:assert/strict';
+import fs from 'node:fs';
+import { syncBuiltinESMExports } from 'node:module';
+import { getPriority, tmpdir } from 'node:os';
+import { join, matchesGlob } from 'node:path';
 import { test } from 'node:test';
+import { defaultSocketPath } from '../../../../src/api/socket-path.ts';
 import { run, runDownload, timed } from '../../../../src/provision/image/steps.ts';
+import { Installer } from '../../../../src/provision/needs/installer.ts';
+import { socketPath } from '../../../../src/targets/local/access/cluster-files.ts';
 
 test("a step's messages are not translated, so a full disk is recognized in any locale", async (t) => {
   const { env } = process;
@@ -23,4 +30,24 @@ test('a step reports its stages and its running time, until it fails', async (t)
   await assert.rejects(step, /exited with 1: broken$/);
   t.mock.timers.tick(15_000);
   assert.match(lines.join('|'), /^base …\|base … \d+ s\|unpacking$/);
+});
+
+test('build and installation steps lower their priority only while a cluster runs on the host', async (t) => {
+  using cache = fs.mkdtempDisposableSync(join(tmpdir(), 'regent-steps-'));
+  let sockets: readonly string[] = [];
+  t.mock.method(process as { getuid: () => number }, 'getuid', () => 0);
+  const glob = t.mock.method(fs, 'globSync', (pattern: string) => sockets.filter((path) => matchesGlob(path, pattern)));
+  syncBuiltinESMExports();
+  t.after(() => {
+    glob.mock.restore();
+    syncBuiltinESMExports();
+  });
+  for (sockets of [[], [socketPath('demo')], [defaultSocketPath('demo')]]) {
+    const nicenesses: number[] = [];
+    const log = (line: string): void => void nicenesses.push(Number(line));
+    await run('sh', ['-c', 'echo progress: $(nice)'], { log });
+    await Installer.run(cache.path, log, async (installer) => void (await installer.execute('nice', [])));
+    const expected = sockets.length === 0 ? getPriority() : Math.max(10, getPriority());
+    assert.deepEqual(nicenesses, [expected, expected]);
+  }
 });
