@@ -114,25 +114,50 @@ export const interruptedSwap: Scenario = {
 
 export const upgrade: Scenario = {
   ...withoutFailures,
-  async run({ site, cluster }) {
-    cluster.launcher = await buildNextVersion(join(site.workstation.software, 'next'));
-    await cluster.run('upgrade');
-    for (const { host } of site.servers)
-      assert.match(await host.sh(`journalctl --unit=${unitName(cluster.name, 'daemon')}`), /this is the next daemon/);
-    for (const k of [0, 1, 2]) assert.equal(await cluster.run('ssh', `${cluster.name}-${k}`, '--', 'cat /etc/next-version'), 'next\n');
+  async run({ site, cluster, upgradeCount, log }) {
+    for (let number = 1; number <= upgradeCount; number += 1) {
+      const folder = join(site.workstation.software, 'next');
+      await command('rm', ['-rf', '--one-file-system', folder]);
+      const version = `version ${number}`;
+      cluster.launcher = await buildNextVersion(folder, version);
+      const before = await countElections(cluster);
+      await cluster.run('upgrade');
+      await cluster.redundant();
+      for (const { host } of site.servers)
+        assert.match(
+          await host.sh(`journalctl --unit=${unitName(cluster.name, 'daemon')}`),
+          new RegExp(`this is the daemon of ${version}`),
+        );
+      for (const k of [0, 1, 2]) assert.equal(await cluster.run('ssh', `${cluster.name}-${k}`, '--', 'cat /etc/next-version'), version);
+      const after = await countElections(cluster);
+      const [elections, transfers] = [after.elections - before.elections, after.transfers - before.transfers];
+      log(`${version}: ${elections} elections, ${transfers} planned transfers, ${after.lostLeases - before.lostLeases} lost daemon leases`);
+      assert.ok(elections <= transfers, `the upgrade to ${version} caused an unplanned election`);
+    }
   },
 };
 
+/** The totals so far. Each election raises etcd's term, even one that the same leader wins. */
+async function countElections(cluster: DeployedCluster): Promise<Record<'elections' | 'transfers' | 'lostLeases', number>> {
+  const response = await cluster.run('ssh', '--root', `${cluster.name}-0`, '--', 'etcdctl get --write-out=json soak/term');
+  const codes = (await cluster.daemonLogs()).map(({ code }) => code);
+  return {
+    elections: (JSON.parse(response) as { header: { raft_term: number } }).header.raft_term,
+    transfers: codes.filter((code) => code === 'leader.transferring').length,
+    lostLeases: codes.filter((code) => code === 'daemon.lease_lost' || code === 'daemon.lease_regained').length,
+  };
+}
+
 /** Copies this checkout, changes its daemon and its node image, and returns its launcher. */
-async function buildNextVersion(folder: string): Promise<string> {
+async function buildNextVersion(folder: string, version: string): Promise<string> {
   mkdirSync(join(folder, '.cache'), { recursive: true });
   const sources = readdirSync(thisCheckout).filter((entry) => !['.git', '.cache', 'node_modules', 'test'].includes(entry));
   await command('cp', ['--archive', ...sources.map((entry) => join(thisCheckout, entry)), folder]);
   await linkOrCopy(join(thisCheckout, 'node_modules'), join(folder, 'node_modules'));
   for (const entry of ['image', 'bin', 'python']) await linkOrCopy(join(cacheDirectory(), entry), join(folder, '.cache', entry));
   await command('sh', ['-c', 'cp "$0"/etcd-*.tar "$1"', cacheDirectory(), join(folder, '.cache')]);
-  appendFileSync(join(folder, 'src/daemon/daemon.ts'), "console.log('this is the next daemon');\n");
-  writeFileSync(join(folder, 'image/rootfs/etc/next-version'), 'next\n');
+  appendFileSync(join(folder, 'src/daemon/daemon.ts'), `console.log('this is the daemon of ${version}');\n`);
+  writeFileSync(join(folder, 'image/rootfs/etc/next-version'), version);
   await command('env', ['--unset=REGENT_CACHE', join(folder, 'regent'), 'image'], { timeoutMs: 900_000 });
   return join(folder, 'regent');
 }

@@ -29,13 +29,15 @@ program
   .option('--seed <number>', 'for storage, partition and mixed', wholeNumber, randomInt(1e6))
   .addOption(new Option('--seeds <count>', 'for storage and partition').choices(['1', '2', '3']).default('3'))
   .option('--faults <number>', 'for mixed', wholeNumber, 25)
+  .option('--upgrades <number>', 'for upgrade', wholeNumber, 1)
   .option('--control', `first deploy ${staleRelease.version}, check that it has stale reads, and upgrade it`)
   .parse();
-const { debian, seed, seeds, faults, control } = program.opts<{
+const { debian, seed, seeds, faults, upgrades, control } = program.opts<{
   debian: string;
   seed: number;
   seeds: string;
   faults: number;
+  upgrades: number;
   control?: true;
 }>();
 const isSelected = (name: string): boolean => program.args.length === 0 || program.args.includes(name);
@@ -63,7 +65,8 @@ try {
     for (const unit of ['mesh', 'glusterd', 'daemon']) await interruptDeploy(cluster, site.server(2), unit);
   await (control ? deployRelease(cluster, staleRelease) : cluster.deploy());
   await using client = await cluster.client();
-  const shared = { site, cluster, client, user: new User(site, client), seed, seedCount: Number(seeds), faultCount: faults };
+  const counts = { seedCount: Number(seeds), faultCount: faults, upgradeCount: upgrades };
+  const shared = { site, cluster, client, user: new User(site, client), seed, ...counts };
   const attempt = async (name: string, work: (stage: Stage) => Promise<void>): Promise<void> => {
     try {
       await work({ ...shared, log: (message) => log(`${name}: ${message}`) });

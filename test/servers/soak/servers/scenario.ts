@@ -12,6 +12,7 @@ export interface Stage {
   /** The number of consecutive seeds for `storage` and `partition`. */
   readonly seedCount: number;
   readonly faultCount: number;
+  readonly upgradeCount: number;
   readonly log: (message: string) => void;
 }
 
