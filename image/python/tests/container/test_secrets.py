@@ -166,6 +166,14 @@ ODBC = "Server=db.example.org;Database=sales_2026;Pwd={purple monkey dishwasher}
         (VALUE, html.escape(VALUE[2:-2])),
         ("这是一个很长很长的数据库密码", json.dumps("很长很长的数据库密码")[1:-1]),
         ("hunter22", b"hunter22".hex()),
+        ("P@ssw0rd-Walnut-77", b"ssw0rd-Wal".hex()),
+        ("P@ssw0rd-Walnut-77", base64.b64encode(b"ssw0rd-Walnu").decode()),
+        ("a/b+c=d:e?f/9Z+q", "a%2fb%2bc%3dd%3ae%3ff%2f9Z"),
+        ("Grün-Wälder-7ü", "Gr&#252;n-W&#228;lder-7&#252;"),
+        ("Tom&Ann<3&Bo", "Tom\\u0026Ann\\u003c3\\u0026Bo"),
+        ("https://example.org/production/walnut-tree-secret-42", "walnut-tree-secret-42"),
+        ("https://example.org/hook/WalnutTreeHouse77/?a=1", "nutTreeHouse7"),
+        (json.dumps({"user": "ana", "credential": "walnut-tree-house"}), "walnut-tree-house"),
     ],
 )
 def test_a_part_of_a_value_is_masked(value, part):
@@ -184,6 +192,8 @@ def test_a_password_is_masked_within_base64(user):
     [
         ("postgresql://postgres:postgres@db/production", "postgresql://x"),
         ("db://u:hunter22@k8s-production-db/b2b_production_orders?driver=ODBC%20Driver%2018", "production_orders, ODBC Driver 18"),
+        ("https://example.org/x7Kq9ZpL2mVw/production-subscriptions", "production-subscriptions"),
+        ("https://example.org/sales-data-2026?sig=x7Kq9ZpL2mVw", "sales-data-2026"),
         ("scott/Tiger77x@db.example.org:1521/production", "db.example.org:1521"),
         ("b3BlbnNzaC1rZXktdjEAAAAABG5vbmUAAAAEbm9uZQAAAAAAAAABAAAAMwAAAAtzc2gtZW", "AAAAAAAAAAAAAPA/AAAAAAABAAAAMwAAAAAABG5v"),
     ],

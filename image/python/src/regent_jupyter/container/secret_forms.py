@@ -18,7 +18,7 @@ PART_LENGTH = 8
 # Shorter words and numbers occur in other text by chance.
 ORDINARY_PART_LENGTH = 12
 # As many bytes in hex. Only a short value gets such parts, because each takes a place in the index.
-ENCODED_PART_LENGTH = 24
+ENCODED_PART_LENGTH = 16
 MAX_LENGTH_FOR_ENCODED_PARTS = 256
 # pandas shows only the start of a long value, followed by the ellipsis.
 ELLIPSIS = "..."
@@ -27,7 +27,7 @@ SHORTENED_LENGTHS = range(16, 100)
 STRUCTURED = re.compile(r'[a-z\d]://|"\s*:\s*"|^[\w ]+=.*[;\s]\w{3,} ?=[^=]|\n\s*\w+(?: ?=[^=\n]|: )')
 # A URL without its scheme, as Oracle's and Go's drivers take it.
 LOGIN = re.compile(r"^\w+[:/](?!//)(.+)@[\w.(-]+[:/][\w)/]")
-PASSWORD_KEY = r"""(?i)(?:pass(?:word|wd|phrase)?|pwd|secret|token|key|sig|auth)["']? *[=:] *"""
+PASSWORD_KEY = r"""(?i)(?:pass(?:word|wd|phrase)?|pwd|secret|token|key|sig|auth|credentials?)["']? *[=:] *"""
 # Where the end of a password is ambiguous, each reading counts.
 PASSWORDS = (
     LOGIN,
@@ -39,12 +39,13 @@ PASSWORDS = (
 )
 QUERY_VALUE = re.compile(r"=([^&]{12,})")
 WEB_PATH = re.compile(r"^https?://[^/\s]+(/[^\s#]+)", re.MULTILINE)
+LAST_SEGMENT = re.compile(r"^https?://[^\s?#]+/([\w-]{12,})/?(?:[?#]|$)", re.MULTILINE)
 # Base64, or the text between two delimiters.
 FIELD = re.compile(r"""(?<![\w./:])[A-Za-z\d+/]{40,}|[^\s"'/:;,=&?@.(){}\[\]]+""")
 NAME = re.compile(r"(?:(?>[a-z]\d\d?[a-z]|[A-Z]?[a-z]{1,15}(?:[A-Z][a-z]{2,15})*|[A-Z]{1,15})?\d{0,8}(?:[-_+ ]|$))++")
 WORDS_OR_NUMBER = re.compile(r"(?:(?:[A-Z]?[a-z]+|[A-Z]+)(?:[ ._/-]+|$))+|[\d .,:/-]*")
-ESCAPED_LETTER = re.compile(r"\\+(?:u(?!00[0-7])\w{4}|x\w\w)|%(?:25)?[89A-F][\dA-F]")
-ESCAPED_SIGN = re.compile(r"\\+(?:u\w{4}|.)|%(?:25)?[0-7][\dA-F]|&(?:amp;)?#?\w+;")
+ESCAPED_LETTER = re.compile(r"\\+(?:u(?!00[0-7])\w{4}|x\w\w)|%(?:25)?[89A-Fa-f][\dA-Fa-f]|&(?:amp;)?#\d{3,};")
+ESCAPED_SIGN = re.compile(r"\\+(?:u\w{4}|.)|%(?:25)?[0-7][\dA-Fa-f]|&(?:amp;)?#?\w+;")
 
 # How programs commonly write a string inside other text.
 ESCAPES: tuple[Callable[[str], str], ...] = (
@@ -57,13 +58,19 @@ ESCAPES: tuple[Callable[[str], str], ...] = (
     # The JSON of pandas, and of Plotly.
     lambda text: json.dumps(text)[1:-1].replace("/", "\\/"),
     lambda text: re.sub("[<>/]", lambda found: f"\\u{ord(found[0]):04x}", json.dumps(text)[1:-1]),
+    # The JSON of Go, which many servers answer with.
+    lambda text: re.sub("[<>&]", lambda found: f"\\u{ord(found[0]):04x}", json.dumps(text, ensure_ascii=False)[1:-1]),
     html.escape,
     lambda text: html.escape(text, quote=False),
+    # XML in ASCII.
+    lambda text: html.escape(text, quote=False).encode("ascii", "xmlcharrefreplace").decode(),
     # The HTML of Jinja.
     lambda text: html.escape(text, quote=False).replace('"', "&#34;").replace("'", "&#39;"),
     lambda text: quote(text, errors="replace"),
     lambda text: quote(text, safe="", errors="replace"),
     lambda text: quote_plus(text, errors="replace"),
+    # The URLs of .NET.
+    lambda text: re.sub("%..", lambda found: found[0].lower(), quote_plus(text, errors="replace")),
     # The URLs of requests.
     lambda text: quote(text, safe="!#$%&'()*+,/:;=?@[]", errors="replace"),
     # A terminal, as in `!command`.
@@ -80,6 +87,8 @@ def _passwords(value: str) -> set[str]:
         return _lines(value)
     found = {"".join(groups).strip() for pattern in PASSWORDS for groups in pattern.findall(value)}
     found |= {text for path in WEB_PATH.findall(value) for text in QUERY_VALUE.findall(path)}
+    # A webhook without another password ends with its token.
+    found = found or {text for text in LAST_SEGMENT.findall(value) if not WORDS_OR_NUMBER.fullmatch(text)}
     for text in list(found):
         with suppress(ValueError):
             found.add(json.loads(f'"{text}"').encode().decode())
