@@ -1,6 +1,7 @@
 """What the conversion puts into a report."""
 
 import pytest
+from bs4 import BeautifulSoup
 from nbformat import v4
 
 from regent_jupyter.reports import convert, readers
@@ -34,6 +35,20 @@ def test_the_copy_for_readers_has_neither_code_nor_warnings(root):
         assert text in copy
     with pytest.raises(ValueError, match="earlier release"):
         readers.without_code('<main class="regent-report">')
+
+
+@pytest.mark.parametrize("kind", ["text/html", "text/markdown"])
+@pytest.mark.parametrize("markup", ['<iframe src="https://example.org">', "<textarea>", "<style>", "</div></main>"])
+def test_unbalanced_markup_stays_within_its_output_and_reveals_no_code(root, kind, markup):
+    html = report(root, v4.new_code_cell("", outputs=[v4.new_output("display_data", {kind: markup})]), cell("a"))
+    assert "a_source" not in readers.without_code(html)
+    assert "a_printed" in BeautifulSoup(html, "html.parser").select("main > .jp-CodeCell")[1].text
+
+
+def test_there_is_no_copy_for_readers_if_an_output_has_turned_the_marks_into_text(root):
+    html = report(root, v4.new_code_cell("", outputs=[v4.new_output("display_data", {"text/html": "</xmp><xmp>"})]), cell("a"))
+    with pytest.raises(ValueError, match="cannot be removed"):
+        readers.without_code(html)
 
 
 @pytest.mark.parametrize(

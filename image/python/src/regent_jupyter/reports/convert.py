@@ -3,6 +3,7 @@
 import logging
 import mimetypes
 import re
+from collections import Counter
 from contextlib import suppress
 from copy import deepcopy
 from functools import cache
@@ -29,12 +30,20 @@ MEDIA_TAG = re.compile(r"<(?:img|iframe|audio|video|source|embed)\b[^<>]*>")
 SOURCE = re.compile(r'( src| poster)="(?!data:)([^"#]+)')
 ATTACHMENT = re.compile(r"(?<=<)attachment:([^>\n]+)|attachment:((?:[^\s()>]|\([^\s()]*\))+)")
 ATTACHMENT_IN_HTML = re.compile(r"""(?<=\ssrc=)(?:"attachment:([^"]+)"|'attachment:([^']+)'|attachment:([^\s>]+))""")
+TAG = re.compile(r"<(/?)(?!(?:br|hr|img|input|link|meta)\b)([a-z][\w-]*)", re.I)
 
 
 class TolerantExporter(HTMLExporter):
     @override
     def _validate_preprocessor(self, nbc: NotebookNode, preprocessor: object) -> None:
         """Accepts a notebook that violates the schema, as JupyterLab does."""
+
+
+def _balanced(html: str) -> str:
+    """Keeps unbalanced tags within their cell or output, as JupyterLab does. Counting them is much faster than parsing a large table."""
+    tags = Counter(TAG.findall(html))
+    is_balanced = all(tags["", name] == tags["/", name] for _, name in tags)
+    return html if is_balanced else str(BeautifulSoup(html, "html.parser"))
 
 
 @cache
@@ -45,7 +54,7 @@ def _exporter() -> HTMLExporter:
         exclude_input_prompt=True,
         exclude_output_prompt=True,
         # The original breaks the paths in a folder that is named `files`. This one keeps unbalanced tags within their Markdown cell.
-        filters={"strip_files_prefix": lambda html: str(BeautifulSoup(html, "html.parser"))},
+        filters={"strip_files_prefix": lambda html: str(BeautifulSoup(html, "html.parser")), "balanced": _balanced},
     )
     exporter.log.setLevel(logging.ERROR)
     return exporter

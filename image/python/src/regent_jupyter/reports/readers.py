@@ -16,6 +16,9 @@ def without_code(html: str, url: str | None = None) -> str:
     """
     if "<!--regent:marked-->" not in html:
         raise ValueError("an earlier release wrote this report")
+    # Within an element such as `textarea`, nbconvert escapes the marks together with the code.
+    if "&lt;!--regent:code--&gt;" in html:
+        raise ValueError("the code cannot be removed from this report")
 
     def absolute(match: re.Match[str]) -> str:
         link = local_link(match[2] or "")
