@@ -317,6 +317,15 @@ def test_a_job_of_0_6_0_only_warns_of_an_error_output(run, root):
     assert files.settle("k")["warnings"] == outcome["warnings"]
 
 
+@pytest.mark.slow
+def test_a_script_that_raises_in_a_shell_command_gives_a_warning(run, root):
+    (root / "a/load.py").write_text("raise ValueError('no data')")
+    handled = "import sys, traceback\ntry: 1 / 0\nexcept Exception: traceback.print_exc(file=sys.stdout)"
+    script = "!{sys.executable} load.py"
+    outcome = run(handled, script, script, tags={1: "raises-exception"}, failsOnErrorOutput=True)
+    assert (outcome["status"], outcome.get("warnings")) == ("succeeded", ["a shell command failed in cell 3: ValueError: no data"])
+
+
 # A kernel that is told to shut down has 2.5 s.
 EXPORT = """import concurrent.futures as f, multiprocessing.pool, pathlib, sys, threading, time
 def export():
@@ -335,6 +344,8 @@ def export():
                 "manager = multiprocessing.Manager(); multiprocessing.Process(target=export).start()",
                 "threading.Timer(1, lambda: f.ThreadPoolExecutor().submit(export)).start(); sys.exit()",
                 "threading.Thread(target=export).start(); exit()",
+                "import asyncio\nasync def later(): await asyncio.sleep(3); export()\nasyncio.create_task(later())",
+                "import subprocess; subprocess.Popen('sleep 4; printf all > out.csv; echo exported >&2', shell=True)",
             )
         ),
     ],
@@ -368,6 +379,23 @@ threading.Thread(target=lambda: {}["a"]).start()"""
         "a thread failed in cell 2: KeyError: 'a'",
     ]
     assert [path.read_text() for path in files.kept_folder("k").iterdir()] == ["all"]
+
+
+@pytest.mark.slow
+def test_the_notebooks_endless_tasks_and_programs_give_warnings_but_those_of_packages_do_not(run, root, short_wait):
+    start = "import asyncio, subprocess; task = asyncio.create_task(asyncio.{}); subprocess.Popen({})\n"
+    (root / "a/site-packages").mkdir()
+    (root / "a/site-packages/driver.py").write_text(start.format("Event().wait()", ["tail", "-f", "/dev/null"]))
+    failures = """async def fail(key): {}[key]
+await asyncio.gather(fail("fetched"), return_exceptions=True)
+failed = asyncio.create_task(fail("unnoticed"))"""
+    load = "import sys; sys.path.append('site-packages'); import driver"
+    outcome = run(load, start.format("sleep(999)", ["sleep", "999"]) + failures, failsOnErrorOutput=True)
+    assert outcome["status"] == "succeeded"
+    assert outcome["warnings"] == [
+        "background work was killed, because it had not ended 2 s after the last cell: sleep, the asyncio task sleep",
+        "an asyncio task failed: KeyError: 'unnoticed'",
+    ]
 
 
 @pytest.mark.slow

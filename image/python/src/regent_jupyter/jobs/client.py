@@ -6,6 +6,7 @@ import codecs
 import json
 import os
 import re
+import time
 from contextlib import suppress
 from pathlib import Path
 from typing import Any, override
@@ -40,6 +41,14 @@ def _storable(kind: str, value: object) -> tuple[str, object]:
     if JSON_TYPE.fullmatch(renamed := re.sub(r"\.json$", "+json", kind)):
         return renamed, value
     return kind, "".join(value) if isinstance(value, list) and all(isinstance(line, str) for line in value) else json.dumps(value)
+
+
+def _warnings_in(reply: Any) -> list[Any]:
+    """Decodes the answer of `wait` in background.py."""
+    with suppress(LookupError, TypeError, ValueError):
+        text = reply["content"]["user_expressions"]["wait"]["data"]["text/plain"]
+        return json.loads(bytes.fromhex(re.findall("5b[0-9a-f]*5d", text)[0]))
+    return ["the kernel did not report whether its background work had ended"]
 
 
 class LoggingClient(NotebookClient):
@@ -82,7 +91,7 @@ class LoggingClient(NotebookClient):
         client = await super().async_start_new_kernel_client()
         if self.km and self.km.kernel_spec and self.km.kernel_spec.language.lower() == "python":
             expressions = {"stderr": f"exec({BYPASS_FORWARDING!r}, {{}})", "path": "__import__('sys').path", "exit": STAY_AFTER_EXIT}
-            source = Path(__file__).with_name("background.py").read_text() + "watch_futures()"
+            source = Path(__file__).with_name("background.py").read_text() + "watch_futures(); watch_starts()"
             expressions["background"] = f"exec({source!r}, {BACKGROUND_SCOPE})"
             reply: Any = await self.async_wait_for_reply(client.execute("", silent=True, user_expressions=expressions))
             with suppress(LookupError, TypeError, ValueError, SyntaxError):
@@ -114,20 +123,24 @@ class LoggingClient(NotebookClient):
         """Runs background.py in a Python kernel, and returns its warnings. Output goes to the last cell meanwhile."""
         if not self._module_path or self._index is None or self.kc is None:
             return []
-        call = f"{BACKGROUND_SCOPE}['wait']({limit_s}, {limits_pools})"
+        # All processes of a machine share this clock.
+        deadline = time.monotonic() + limit_s
         cell = self._stderr_cell = self.nb.cells[self._index]
         self.set_trait("record_timing", False)
-        reply: Any = None
-        # The kernel aborts the requests that closely follow `sys.exit()`.
-        while reply is None or reply["content"]["status"] == "aborted":
-            request = self.kc.execute("", silent=True, user_expressions={"wait": call})
+        call = f"{BACKGROUND_SCOPE}['wait']({deadline}, {limit_s}, {limits_pools})"
+        code = ""
+        while True:
+            request = self.kc.execute(code, silent=True, user_expressions={"wait": call})
             reply, _ = await asyncio.gather(self.async_wait_for_reply(request), self._async_poll_output_msg(request, cell, self._index))
+            warnings = _warnings_in(reply)
+            if warnings == [None]:
+                code = f"await {BACKGROUND_SCOPE}['await_coroutines']({deadline})"
+            # The kernel aborts the requests that closely follow `sys.exit()`.
+            elif reply and reply["content"]["status"] != "aborted":
+                break
         self._read_stderr()
         self._stderr_cell = None
-        with suppress(LookupError, ValueError):
-            text = reply["content"]["user_expressions"]["wait"]["data"]["text/plain"]
-            return json.loads(bytes.fromhex(re.findall("5b[0-9a-f]*5d", text)[0]))
-        return ["the kernel did not report whether its background work had ended"]
+        return warnings
 
     @override
     async def _async_poll_output_msg(self, parent_msg_id: str, cell: NotebookNode, cell_index: int) -> None:

@@ -18,6 +18,8 @@ EXIT_ADVICE = re.compile(r".*UserWarning: To exit: use 'exit'.*\n.*\n")
 # What container/refusals.py adds to a cell that fails with a network error.
 EGRESS_HINT = re.compile(r"^regent: (Blocked by Regent's egress setting: .*|egress is none|Only clients that use http_proxy[^.]*)", re.M)
 THREAD_ERROR = re.compile(r"^(?:Exception in thread|Process) .*:\nTraceback .*\n(?:(?: .*)?\n)+(.+)", re.M)
+# `!command` runs in a terminal, which ends each line with a carriage return.
+SHELL_ERROR = re.compile(r"^Traceback \(most recent call last\):\r\n(?: .*\n)+(.+)", re.M)
 CHAINED = re.compile(r"\s*(The above exception was|During handling of the above)")
 # A run's reason has 300 characters, and starts with the cell's number.
 MAX_REASON = 285
@@ -63,8 +65,8 @@ def shorten(text: str, length: int = MAX_REASON) -> str:
     return line if len(line) <= length else f"{line[: length // 2]}…{line[1 - length // 2 :]}"
 
 
-def _stderr_of(cell: NotebookNode) -> str:
-    return COLORS.sub("", "".join(output.text for output in cell.get("outputs", []) if output.get("name") == "stderr"))
+def _printed(cell: NotebookNode, stream: str) -> str:
+    return COLORS.sub("", "".join(output.text for output in cell.get("outputs", []) if output.get("name") == stream))
 
 
 def _quoted_cause(error: str, cell: NotebookNode) -> str | None:
@@ -76,7 +78,7 @@ def _quoted_cause(error: str, cell: NotebookNode) -> str | None:
 
 def reason_for(error: str, cell: NotebookNode) -> str:
     """Fits a masked error into a run's reason, with its cause and with what egress has blocked in this masked cell."""
-    hint = EGRESS_HINT.search(_stderr_of(cell))
+    hint = EGRESS_HINT.search(_printed(cell, "stderr"))
     suffix = f" ({shorten(hint[1], MAX_HINT)})" if hint else ""
     room = MAX_REASON - len(suffix)
     if len(error) > room and (cause := _quoted_cause(error, cell)):
@@ -85,12 +87,13 @@ def reason_for(error: str, cell: NotebookNode) -> str:
     return shorten(error, room) + suffix
 
 
-def thread_failures(notebook: NotebookNode) -> list[str]:
-    """Describes the uncaught exceptions of threads and child processes, which Python only prints."""
+def printed_failures(notebook: NotebookNode) -> list[str]:
+    """Describes the uncaught exceptions of threads, child processes and shell commands, which Python only prints."""
     return [
-        f"a thread failed in cell {cell_number(notebook, index)}: {found[1]}"
+        f"{what} failed in cell {cell_number(notebook, index)}: {found[1]}"
         for index, cell in enumerate(notebook.cells)
-        if not expects_errors(cell) and (found := THREAD_ERROR.search(_stderr_of(cell)))
+        for what, pattern, stream in (("a thread", THREAD_ERROR, "stderr"), ("a shell command", SHELL_ERROR, "stdout"))
+        if not expects_errors(cell) and (found := pattern.search(_printed(cell, stream)))
     ]
 
 

@@ -30,7 +30,7 @@ from regent_jupyter.packages.jupyter import find_data
 
 from . import files
 from .client import LoggingClient
-from .ending import CleanExit, cell_number, describe_death, describe_place, reason_for, shorten, thread_failures, with_note
+from .ending import CleanExit, cell_number, describe_death, describe_place, printed_failures, reason_for, shorten, with_note
 from .files import Json
 from .parameters import JobError, describe, inject, is_legacy_order, resolve
 
@@ -223,7 +223,7 @@ class Execution(LoggingClient):
         error, note = execution.result() if execution.done() else self._ended_by(stopped.result())
         error = error and self._masker.text(error)
         cell = cell_number(self.nb, self._index) if error and self._index is not None else None
-        warnings = [shorten(self._masker.text(text)) for text in self._warnings + thread_failures(self.nb)]
+        warnings = [shorten(self._masker.text(text)) for text in self._warnings + printed_failures(self.nb)]
         remarks = {"warnings": warnings[:MAX_WARNINGS]} if warnings else {}
         outcome = {"error": error, "cell": cell, "hasEndedItself": execution.done(), **remarks}
         for process in psutil.Process().children(recursive=True):

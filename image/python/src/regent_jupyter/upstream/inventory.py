@@ -26,7 +26,8 @@ _SHELL = "IPython.core.interactiveshell"
 
 PRIVATE = (
     Use("dashboards.handler", "tornado.web:RequestHandler", "_finished _new_cookie"),
-    Use("jobs.background", "sys", "_current_frames"),
+    Use("jobs.background", "asyncio:Task", "_log_traceback"),
+    Use("jobs.background", "sys", "_current_frames _getframe"),
     Use("jobs.background", "threading:Thread", "_args"),
     Use("kernels.server.kernels", "jupyter_client.ioloop.restarter:AsyncIOLoopKernelRestarter", "_pcallback _restarting"),
     Use("kernels.server.kernels", _KERNEL, "_attempted_start _control_socket _launch_args _restarter"),
@@ -79,6 +80,7 @@ PATCHED_IF_INSTALLED = (
 # Public attributes and settings that Regent assigns or extends. After a rename, the assignment would succeed and have no effect.
 ASSIGNED = (
     Use("data.terminals", "tornado.routing:Rule", "target"),
+    Use("jobs.background", "asyncio:BaseEventLoop", "create_task"),
     Use("jobs.background", "concurrent.futures:Future", "exception result set_exception"),
     Use("jobs.client", "nbclient:NotebookClient", "clear_before_next_output"),
     Use("jobs.runner", "nbclient:NotebookClient", "on_cell_start"),
