@@ -44,7 +44,7 @@ class ImportedObjects:
     def _scan(self, module_name: str, module: types.ModuleType, named: Container[int]) -> None:
         for name, value in vars(module).copy().items():
             kind = type(value)
-            if kind in NEVER_OWNED or issubclass(kind, type):
+            if (type(kind) is type and kind in NEVER_OWNED) or issubclass(kind, type):
                 continue
             if kind is object or kind.__module__ == module_name or (id(value) in named and not name.startswith("_")):
                 self._owners.setdefault(id(value), (module_name, name))

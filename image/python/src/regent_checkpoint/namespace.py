@@ -28,7 +28,8 @@ ATTRIBUTE_ASSIGNMENT = re.compile(r"(?<![\w.])(\w+(?:\.\w+)+)\s*(?:[-+*/|&%^@]|/
 
 
 def is_constant(value: object) -> bool:
-    return type(value) in ATOMS and sys.getsizeof(value) <= CONSTANT_BYTES
+    # A metaclass can make its classes unhashable.
+    return type(type(value)) is type and type(value) in ATOMS and sys.getsizeof(value) <= CONSTANT_BYTES
 
 
 def is_imported_module(value: Any) -> bool:
@@ -102,12 +103,14 @@ def _has_user_threads() -> bool:
         if isinstance(thread, UntracedThread):
             frames.pop(thread.ident or 0, None)
     namespace = vars(sys.modules["__main__"])
-    for frame in frames.values():
-        while frame:
-            if frame.f_globals is namespace:
-                return True
-            frame = frame.f_back
-    return False
+    return any(is_called_from(namespace, frame) for frame in frames.values())
+
+
+def is_called_from(namespace: dict[str, Any], frame: types.FrameType | None) -> bool:
+    """Whether the frame or one of its callers runs code with these globals."""
+    while frame and frame.f_globals is not namespace:
+        frame = frame.f_back
+    return frame is not None
 
 
 def _has_user_tasks() -> bool:

@@ -5,6 +5,7 @@ import atexit
 import os
 import socket
 import sys
+import threading
 from collections import defaultdict
 from contextlib import suppress
 from typing import Any
@@ -154,6 +155,9 @@ class Session:
             self._store.write_head(self._head)
 
     def _before_cell(self, info: Any) -> None:
+        # An interrupt can make IPython skip the hook after a cell. Later cells must not count as parts of that one.
+        if threading.current_thread() is threading.main_thread() and not namespace.is_called_from(self._shell.user_ns, sys._getframe()):
+            self._running.clear()
         self._running.append(info)
         try:
             if self._is_saving:

@@ -83,3 +83,32 @@ def test_an_unreadable_checkpoint_is_reported_and_kept(node):
     kernel.kill()
     kernel.start()
     assert kernel.value("data") == [1]
+
+
+@pytest.mark.slow
+def test_checkpoints_continue_after_an_interrupt_has_skipped_the_hook_after_a_cell(node):
+    interrupt_once = """
+def trigger(*arguments):
+    del get_ipython().events.trigger
+    raise KeyboardInterrupt
+get_ipython().events.trigger = trigger
+"""
+    kernel = node.kernel(LOAD, "steps = [1]")
+    kernel.client.execute(interrupt_once, stop_on_error=False)
+    kernel.run("steps.append(2)")
+    kernel.wait_for_background_save()
+    assert listed(kernel.fail_over()) == set()
+    assert kernel.value("steps") == [1, 2]
+
+
+@pytest.mark.slow
+def test_an_instance_of_an_unhashable_class_costs_no_other_variable(node):
+    setup = """
+import string
+class Comparable(type):
+    def __eq__(cls, other): return cls is other
+odd = Comparable("Odd", (), {})(); setattr(string, "_odd", odd); kept = [1]
+"""
+    kernel = node.kernel(LOAD, setup)
+    assert kernel.save_for_move().keys() == {"odd"}
+    assert (listed(kernel.fail_over()), kernel.value("kept")) == ({"odd"}, [1])
