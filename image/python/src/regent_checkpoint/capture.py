@@ -108,11 +108,19 @@ class Capture:
     def stop(self) -> None:
         """Abandons the remaining variables, and releases the notebook's objects."""
         with self._lock:
+            self._interrupt_stalled()
             self._retries, self._queue, self._variables = None, [], {}
             for task in self.tasks:
                 self._end(task)
             self._saver.close()
         self.changed.set()
+
+    def _interrupt_stalled(self) -> None:
+        """An endless loop would slow the kernel down for good. That of a pending variable stays, or the next save would enter it again."""
+        pending = {name for *_, name in self._queue} | {task.name for task in self._tasks}
+        for task in list(running):
+            if task.is_abandoned and task.name not in pending and time.monotonic() - task.progressed_at > self._rules.stall_s:
+                task.interrupt()
 
     def _next(self) -> Task | None:
         with self._lock:
@@ -139,8 +147,7 @@ class Capture:
     def _run(self, task: Task, is_retry: bool) -> None:
         try:
             self._prepare(task)
-            task.started_at = task.progressed_at = time.monotonic()
-            running.add(task)
+            task.begin()
             try:
                 self._pickle(task, copies_containers=self.has_background_code)
             except RuntimeError as error:

@@ -1,7 +1,9 @@
 """The pickling of one variable. The pickler reports to its task, which stops it by raising an exception."""
 
+import ctypes
 import enum
 import math
+import threading
 import time
 
 from .headroom import SMALL_BYTES, Headroom
@@ -42,6 +44,16 @@ class Task:
         self._ignores_memory = ignores_memory
         # The id of the object whose own code may be running, and the memory that it may take.
         self._object_id = self._claimed_bytes = 0
+        self._thread_id = 0
+
+    def begin(self) -> None:
+        self.started_at = self.progressed_at = time.monotonic()
+        self._thread_id = threading.get_ident()
+        running.add(self)
+
+    def interrupt(self) -> None:
+        """Raises Abandoned in the task's thread, as soon as that runs Python code."""
+        ctypes.PyDLL(None).PyThreadState_SetAsyncExc(ctypes.c_ulong(self._thread_id), ctypes.py_object(Abandoned))
 
     def tick(self) -> None:
         self._object_id = 0

@@ -183,3 +183,13 @@ def test_a_raised_recursion_limit_does_not_crash_python_3_10(node, old_launcher)
     node.launcher = old_launcher
     kernel = node.kernel("import sys; sys.setrecursionlimit(10**6); deep = []\nfor _ in range(100_000): deep = [deep]")
     assert kernel.save() == {}
+
+
+@pytest.mark.slow
+def test_pickling_code_that_loops_for_ever_is_stopped(node):
+    node.prelude = "import regent_checkpoint.scheduler as scheduler; scheduler.STALL_S = 2"
+    spin = "def spin():\n  try:\n    while True: pass\n  finally: open('stopped', 'w')\n"
+    kernel = node.kernel(LOAD, REDUCES + spin + "endless = Reduces(spin)")
+    assert kernel.wait_for_status("partial") == {"endless": "pickling it made no progress"}
+    until((node.home / "stopped").exists)
+    until(lambda: kernel.value("not __import__('regent_checkpoint.task').task.running"))
