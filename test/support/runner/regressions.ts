@@ -52,6 +52,9 @@ export const longestRegressions = /\/(outputs|stale-reads|variables)\.test/;
 
 /** pytest's node ids of such tests that have the marker `slow`. */
 export const pythonRegressions: readonly string[] = [
+  'checkpoint/test_background_threads.py::test_a_frame_that_gets_new_columns_is_saved',
+  'checkpoint/test_background_threads.py::test_subclasses_of_containers_are_saved',
+  'checkpoint/test_failures.py::test_checkpoints_continue_after_an_interrupt_has_skipped_the_hook_after_a_cell',
   'checkpoint/test_failures.py::test_an_outage_of_the_share_during_a_save_keeps_the_saved_values',
   'checkpoint/test_isolation.py::test_an_unfinished_move_keeps_what_a_callback_has_changed_since_the_checkpoint',
   'checkpoint/test_releases.py::test_a_frame_that_pandas_2_saved_is_right_in_pandas_3_or_has_a_reason',

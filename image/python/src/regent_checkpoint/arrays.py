@@ -158,6 +158,9 @@ def reduce_pandas(value: Any) -> Any:
         return kind, (value.indexer,)
     if isinstance(value, internals.Block):
         return kind, (value.values, value.mgr_locs, value.ndim, value.refs)
+    if kind.__name__ == "BlockManager":
+        # A thread that adds a column changes the list of axes in place.
+        return kind, (value.blocks, list(value.axes))
     if kind.__name__ == "SingleBlockManager":
         return kind, (value.blocks[0], value.axes[0])
     if isinstance(value, sys.modules["pandas"].Index) and (references := vars(value).get("_references")):

@@ -13,6 +13,7 @@ import functools
 import gc
 import io
 import logging
+import math
 import pickle
 import sys
 import types
@@ -24,7 +25,7 @@ from comm.base_comm import BaseComm
 from IPython.core.getipython import get_ipython
 
 from . import arrays, columns, definitions, imported, upstream
-from .drafts import Draft
+from .drafts import COPY_BYTES, Draft
 from .headroom import ACCOUNTED_BYTES, COPIES, SMALL_BYTES, package_of
 from .namespace import ATOMS, is_imported_module, names_in_code
 from .records import CLOSED_FILE, EVERYTHING
@@ -41,7 +42,6 @@ LIBRARY_VALUE_MODULES = ("numpy.dtypes", "datetime", "zoneinfo", "re", "decimal"
 PICKLE_HOOKS = frozenset({"__reduce__", "__reduce_ex__", "__getstate__", "__getnewargs__", "__getnewargs_ex__"})
 # Their pickles hand out large buffers without copying them, except as _copied_bytes() says.
 KNOWN_PACKAGES = (sys.stdlib_module_names - {"__main__"}) | {"numpy", "pandas", "pyarrow"}
-ITERATED_CONTAINERS = (collections.deque, collections.defaultdict, collections.OrderedDict)
 
 
 class Saver:
@@ -78,11 +78,16 @@ class Saver:
 
 
 class _Pickler(cloudpickle.Pickler):
+    # A callback may resize a bytearray, which fails while a draft refers to it. So bytearrays are copied, up to this total.
+    copy_budget_bytes: float = COPY_BYTES
+
     def __init__(self, saver: Saver, draft: Draft, task: Task) -> None:
         super().__init__(draft.pickle)
         self.objects: dict[int, object] = {}
         self._saver, self._draft, self._task = saver, draft, task
         self._seen_classes: set[type] = set()
+        # The copy of a bytearray, by the ids of both.
+        self._buffers: dict[int, bytearray] = {}
 
     def persistent_id(self, obj: Any) -> tuple | None:
         saver, key, kind = self._saver, id(obj), type(obj)
@@ -90,6 +95,8 @@ class _Pickler(cloudpickle.Pickler):
             self._task.headroom.account(obj, len(obj))
             # The pickler copies the text, after caching its UTF-8 form.
             self._task.allocate(len(obj) if obj.isascii() else 2 * COPIES * sys.getsizeof(obj))
+        elif kind is bytearray and key in self._buffers:
+            return None if obj is self._buffers[key] else ("copy", self._buffers[key])
         elif kind is bytearray or kind is pickle.PickleBuffer or (kind is bytes and self._task.stage is Stage.PLAIN):
             self._task.headroom.account(obj, memoryview(obj).nbytes)
         if (kind in IMMUTABLE and key not in saver.named) or key in self.objects:
@@ -106,6 +113,12 @@ class _Pickler(cloudpickle.Pickler):
             return "imported", *reference
         if self._has_identity(obj):
             self.objects[key] = obj
+            if kind is bytearray and ACCOUNTED_BYTES < len(obj) <= self.copy_budget_bytes and self._task.stage < Stage.ALONE:
+                self._task.allocate(len(obj))
+                copy = obj.copy()
+                self.copy_budget_bytes -= len(copy)
+                self._buffers[key] = self._buffers[id(copy)] = copy
+                return "copy", copy
         return None
 
     def _note_unproven(self, module: str, name: str) -> None:
@@ -206,6 +219,8 @@ class _Pickler(cloudpickle.Pickler):
 class _CopyingPickler(_Pickler):
     """Copies each container in one step, so that a thread of the notebook cannot change it during the iteration."""
 
+    copy_budget_bytes = math.inf
+
     def __init__(self, saver: Saver, draft: Draft, task: Task) -> None:
         super().__init__(saver, draft, task)
         self._copies: dict[int, _Copy] = {}
@@ -221,9 +236,14 @@ class _CopyingPickler(_Pickler):
     def reducer_override(self, obj: Any) -> Any:
         if type(obj) is _Copy:
             return obj.reduce()
-        if type(obj) in ITERATED_CONTAINERS:
-            return *obj.__reduce__()[:3], *obj.copy().__reduce__()[3:]
-        return super().reducer_override(obj)
+        reduced = super().reducer_override(obj)
+        if not issubclass(type(obj), dict | collections.deque) or type(obj) in self.dispatch_table:
+            return reduced
+        if reduced is NotImplemented:
+            reduced = obj.__reduce_ex__(pickle.HIGHEST_PROTOCOL)
+        if isinstance(reduced, str):
+            return reduced
+        return *reduced[:3], *(None if items is None else iter(list(items)) for items in reduced[3:5]), *reduced[5:]
 
 
 def make_dictionary_view(dictionary: dict, method: str) -> object:

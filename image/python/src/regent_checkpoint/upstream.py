@@ -39,7 +39,7 @@ def _has_blocks(pandas: Any) -> bool:
 
 def _pickles_its_blocks(pandas: Any) -> bool:
     manager = pandas.DataFrame([[0]])._mgr
-    return manager.__reduce__()[1][0][0] is manager.blocks[0]
+    return manager.__reduce__() == (type(manager), (manager.blocks, manager.axes))
 
 
 def _has_single_block_manager(pandas: Any) -> bool:
