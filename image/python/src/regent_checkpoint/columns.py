@@ -36,7 +36,8 @@ def reduce_polars(value: Any, stream: Recording, headroom: Headroom) -> Any:
 def _numpy_views(column: Any) -> list[Any]:
     """Numbers may share their memory with a NumPy array that a later cell changes, so they are saved as buffers."""
     if "numpy" in sys.modules and not column.null_count() and column.dtype.base_type().__name__ in NUMPY_TYPES:
-        return [chunk.to_numpy() for chunk in column.to_physical().get_chunks()]
+        # to_physical() would take a name such as ^a$ for a pattern.
+        return [chunk.to_numpy() for chunk in column.alias("").to_physical().get_chunks()]
     return []
 
 
