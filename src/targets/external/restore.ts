@@ -36,6 +36,8 @@ export async function restoreForRun(request: RestoreRequest, output: Output): Pr
   requireEmptyShare(share, backup.id);
   if (`${folder}/`.startsWith(`${share}/`)) throw new UsageError('--config-dir is inside the share, which belongs to the notebook user');
   const { values, files } = relocateSettings(job, folder, output);
+  // The folder of a local cluster is not the site's share, and an agent without the attribute `storage` would mount it.
+  if (manifest.deployment === 'up') delete values['storage'];
   const defaults = pickValues(
     manifest.defaults ?? {},
     ({ commands, fallback }, value) => commands.includes('run') && value !== String(fallback),

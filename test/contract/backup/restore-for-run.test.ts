@@ -56,3 +56,34 @@ test('a restore for run writes the share, the secrets and a configuration, under
   assert.equal(JSON.parse((await restore('--json')).stdout).error.code, 'REGENT_CLUSTER_EXISTS');
   assert.doesNotMatch((await restore()).stderr, /restoring backup/);
 });
+
+test("a restore for run keeps the storage of a cluster of run, but not a local cluster's folder", async () => {
+  const { url } = await TestEtcd.start();
+  for (const [deployment, expected] of [
+    ['run', '/srv/old'],
+    ['up', undefined],
+  ] as const) {
+    const [lost, original, location] = [newFolder(), newFolder(), newFolder()];
+    const [keyFile, backupPasswordFile] = [join(lost, 'key'), join(lost, 'password')];
+    writeFileSync(backupPasswordFile, 'secret\n', { mode: 0o600 });
+    const options = { name: 'lab', infraEtcd: url, storage: '/srv/old', backupRepository: location, backupPasswordFile };
+    const settings = { ...gatherSettings(options, {}), keyFile };
+    await createClusterStore({ endpoints: [url], clusterName: `old-${deployment}`, keyFile }).secret('jupyter-token', async () =>
+      'a'.repeat(64),
+    );
+    const state = { ...readHostFiles(settings, assert.fail), deployment, secrets: {} };
+    sampleFiles('create', original);
+    await new BackupRepository(configuredAccess(settings)).save(
+      cluster,
+      () => [archiveOf(original)],
+      () => Promise.resolve(state),
+    );
+    const source = ['--repository', location, '--password-file', backupPasswordFile, '--from', 'lab'];
+    const target = ['--name', `new-${deployment}`, '--share', newFolder(), '--config-dir', newFolder()];
+    const { exitCode, stdout, stderr } = await tryCommand(process.execPath, [main, 'restore', '--json', ...source, ...target], {
+      timeoutMs: 240_000,
+    });
+    assert.equal(exitCode, 0, stdout + stderr);
+    assert.equal(gatherSettings({ config: JSON.parse(stdout).config }, {}).storage, expected);
+  }
+});
