@@ -165,12 +165,11 @@ export async function recheckUser(provider: Provider, oidc: OidcClient, refreshT
     const status = statusOf(error);
     const code = error instanceof client.ResponseBodyError ? error.error : '';
     const mayConcernUser = tokens !== undefined || (code !== '' && !impersonalErrors.has(code));
-    if (tokens === undefined && (clientErrors.has(code) || (status === 401 && !grantErrors.has(code))))
-      return {
-        failure: reason,
-        isClientRejected: code === 'invalid_client' || !(await acceptsClient(provider)),
-        isAmbiguous: mayConcernUser,
-      };
+    if (tokens === undefined && (clientErrors.has(code) || (status === 401 && !grantErrors.has(code)))) {
+      const isClientRejected = code === 'invalid_client' || !(await acceptsClient(provider));
+      if (isClientRejected || !mayConcernUser || isWrongSecretAtAuth0(error as Failure))
+        return { failure: reason, isClientRejected, isAmbiguous: mayConcernUser };
+    }
     return mayConcernUser && [400, 401, 403].includes(status)
       ? { refusal: reason }
       : { refreshToken: tokens?.refresh_token, failure: reason, isAmbiguous: status === 500 };
@@ -183,6 +182,9 @@ const acceptsClient = (provider: Provider): Promise<boolean> =>
     () => true,
     (error: unknown) => error instanceof client.ResponseBodyError && grantErrors.has(error.error),
   );
+
+/** Auth0 does not document whether it checks the secret before the token, so `acceptsClient` cannot overrule this answer. */
+const isWrongSecretAtAuth0 = (sent: Failure): boolean => sent.error === 'access_denied' && sent.error_description === 'Unauthorized';
 
 /** The fields in which openid-client and fetch report details. The cause may be an error, a response or a list of challenges. */
 interface Failure {

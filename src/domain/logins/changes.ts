@@ -157,9 +157,9 @@ export function ssoRefusal(logins: Logins, profile: SsoProfile): string | null {
   return proof === 'none' && isTaken ? 'the email is not verified, and another account has this name' : null;
 }
 
-/** Whether an account has access that the person's present email would not give, even once it is verified. */
+/** Whether an account has access, even if it is suspended, that the person's present email would not give once it is verified. */
 function exceedsEmail(logins: Logins, account: Account, { email, subject, groups, proof }: SsoProfile): boolean {
-  const role = roleOf(logins, account);
+  const role = roleOf(logins, { ...account, sso: { subject, groups, proof: account.sso?.proof } });
   if (role === null || account.isLocal || account.name === email || !email.includes('@')) return false;
   if (proof !== 'none' && logins.removed.some(({ name }) => name === email)) return true;
   const present = roleOf(logins, { ...account, name: email, sso: { subject, groups, proof: proof === 'none' ? undefined : proof } });
@@ -177,7 +177,8 @@ export function recordSso(before: Logins, profile: SsoProfile, stamp: string): L
   const accounts = before.accounts.map((each) => {
     if (each.sso?.subject !== subject) return each;
     const updated = { ...each, sso: { ...each.sso, groups } };
-    return exceedsEmail(before, updated, profile) ? suspended(updated, stamp) : updated;
+    if (!exceedsEmail(before, updated, profile)) return updated;
+    return { ...(each.sso.isSuspended === true ? updated : suspended(updated, stamp)), tokens: [] };
   });
   const logins = { ...before, accounts };
   // A provider that stops sending the mark must not end the sessions and tokens of an earlier, verified login.

@@ -86,6 +86,19 @@ export function accessTests(world: World, internet: Internet): void {
     await isRefused(bobs);
   });
 
+  test('status 401 ends the access of a sole user, unless the provider also rejects the client', async () => {
+    const provider = await start({ oidcRecheck: '400ms' });
+    const ada = person();
+    const session = await provider.signOn(ada);
+    const denied = [401, { error: 'unauthorized', error_description: 'no entry' }] as const;
+    provider.clientError = denied;
+    await rounds(provider, 6);
+    assert.equal(await roleOf(session), 'editor');
+    ada.reply = () => denied;
+    provider.clientError = undefined;
+    await isRefused(session);
+  });
+
   test('sessions and tokens end if the email changes to one that no rule admits', async () => {
     const provider = await start({ oidcEditors: ['@example.org'] });
     const session = await provider.signOn(person({ sub: 'ada' }));
@@ -93,6 +106,8 @@ export function accessTests(world: World, internet: Internet): void {
     assert.equal(await roleOf(script), 'editor');
     const refused = await provider.signOn(person({ sub: 'ada', email: 'ada@alumni.example.net' }));
     assert.deepEqual([await roleOf(refused), await roleOf(session), await roleOf(script)], [null, null, null]);
+    const returned = await provider.signOn(person({ sub: 'ada' }));
+    assert.deepEqual([await roleOf(returned), await roleOf(session), await roleOf(script)], ['editor', null, null]);
   });
 
   test('a member of a group must sign on again if a refresh gives no ID token', async () => {

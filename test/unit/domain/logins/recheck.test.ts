@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { addUser, configure, recordSso, removeUser } from '../../../../src/domain/logins/changes.ts';
+import { addToken, addUser, configure, recordSso, removeUser } from '../../../../src/domain/logins/changes.ts';
 import { applyRecheck, judgeRound, recheckByAge } from '../../../../src/domain/logins/recheck.ts';
-import { findAccount, noLogins, roleOf, type Account, type Logins } from '../../../../src/domain/logins/state.ts';
+import { findAccount, noLogins, roleOf, type Account, type Logins, type PersonalToken } from '../../../../src/domain/logins/state.ts';
 
 const allowed = { editors: ['group:staff'], viewers: [] };
 const oidc = { issuer: 'https://sso.example.org', clientId: 'id', clientSecret: 'secret', allowed, recheckMs: 400 };
@@ -84,4 +84,13 @@ test('the account of a former email keeps no more access than the new email has'
     const returned = recordSso(after, profile, 'newer');
     assert.equal(roleOf(returned, adaIn(returned)), 'editor');
   }
+});
+
+test('a login with an email that no rule admits ends the tokens for good, also those that a check has paused', () => {
+  const byDomain = { ...signedOn, config: { ...config, oidc: { ...oidc, allowed: { editors: ['@example.org'], viewers: [] } } } };
+  const before = addToken(byDomain, profile.email, { name: 'script', expiresMs: 9_000 } as PersonalToken, 0);
+  const renamed = { ...profile, email: 'ada@example.net' };
+  const paused = applyRecheck(before, adaIn(before), { profile: renamed }, 'paused', 1);
+  const tokensAfterReturn = (logins: Logins): number => adaIn(recordSso(logins, profile, 'returned')).tokens.length;
+  assert.deepEqual([paused, recordSso(before, renamed, 'new'), recordSso(paused, renamed, 'new')].map(tokensAfterReturn), [1, 0, 0]);
 });
