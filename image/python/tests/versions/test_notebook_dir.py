@@ -14,6 +14,7 @@ from support.versions import MIB, STORE, Manager, refused, set_limit
 
 from regent_jupyter.contents import atomic, staging, tree_copy
 from regent_jupyter.contents.trees import remove_tree
+from regent_jupyter.contents.uploads import LAST, Upload
 from regent_jupyter.server.readiness import can_save
 from regent_jupyter.versions import deletions
 
@@ -41,6 +42,17 @@ async def test_every_replaced_content_is_kept_once_and_a_repeated_save_copies_no
     await manager.write("a", b"4")
     assert await Manager().contents("a") == [b"host", b"1", b"2", b"3", b"x"]
     assert os.listdir() == ["a"]
+
+
+@pytest.mark.parametrize("limit_mib", [0, 1024])
+async def test_renaming_a_folder_removes_the_chunks_of_only_the_uploads_into_it(limit_mib, manager):
+    set_limit(limit_mib)
+    sh("mkdir -p old/inner older; printf mine > old/.~upload-mine")
+    for path in ("old/a", "old/inner/a", "older/a"):
+        Upload(os.path.abspath(path)).add(1, b"1")
+    await manager.rename("old", "new")
+    assert sorted(map(str, Path("new").rglob("*"))) == ["new/.~upload-mine", "new/inner"]
+    assert Upload(os.path.abspath("older/a")).add(LAST, b"2") == 2
 
 
 async def test_a_save_after_a_purge_keeps_what_it_replaces(manager):

@@ -30,7 +30,7 @@ from .checkpoints import AtomicCheckpoints
 from .listing import describe_file, list_folder
 from .paths import UNAVAILABLE, mode_of, os_path_of, size_of
 from .reading import hash_of_file, require_memory_to_read
-from .staging import delete_permanently, is_beside_target, staged_path
+from .staging import delete_permanently, is_beside_target, remove_moved_chunks, staged_path
 from .tree_copy import move
 from .trees import creating_parents, rename_new, require_writable
 from .uploads import FIRST, LAST, OutOfOrderError, Upload
@@ -101,6 +101,7 @@ class AtomicContentsManager(AsyncFileContentsManager):
                 if self.exists(new_path):
                     raise HTTPError(409, f"File already exists: {new_path.strip('/')}")
                 await self._move(source, target)
+                await asyncio.to_thread(remove_moved_chunks, source, target)
         except OSError as error:
             raise HTTPError(404 if error.errno == errno.ENOENT else 500, f"Cannot rename: {error.strerror}") from error
 

@@ -109,6 +109,20 @@ def remove_chunks(entry: str) -> None:
             os.unlink(path)
 
 
+def remove_moved_chunks(source: str, target: str) -> None:
+    """Removes the staged files that have moved with a folder. Their uploads cannot continue, and the sweep would not find them."""
+    if not os.path.isdir(target):
+        return
+    former = os.path.realpath(source)
+    with suppress(OSError):
+        for name in os.listdir(STAGING):
+            with suppress(OSError):
+                if name.startswith(CHUNKS_PREFIX) and is_beside_target(file := chunks_file(os.path.join(STAGING, name))):
+                    folder = os.path.realpath(os.path.dirname(file))
+                    if os.path.commonpath((former, folder)) == former:
+                        os.unlink(os.path.join(target, os.path.relpath(folder, former), os.path.basename(file)))
+
+
 def staged_bytes() -> int:
     """The space that unfinished saves and uploads take."""
     total = 0
