@@ -5,7 +5,14 @@ import { dirname, join } from 'node:path';
 import { settingSpecs, type Settings } from '../../domain/settings.ts';
 import { readKeyFile } from '../store/key-file.ts';
 import { isPlainName, type ClusterState } from './manifest.ts';
-import { defaultsOf, pickValues, valuesOf, withoutIdleCache, type SettingValues } from '../../domain/settings/effective.ts';
+import {
+  defaultsOf,
+  pickValues,
+  valuesOf,
+  withoutIdleCache,
+  withoutIdleStorage,
+  type SettingValues,
+} from '../../domain/settings/effective.ts';
 import { isChangedByApi } from '../../domain/settings/effects.ts';
 
 type Saved = Pick<ClusterState, 'settings' | 'defaults' | 'addresses'> & { readonly imageInputs: Readonly<Record<string, string>> };
@@ -62,7 +69,7 @@ export function readHostFiles(
     keyFile: readFileSync(effective.keyFile, 'base64'),
     settings,
     defaults: {
-      ...(saved?.defaults ?? defaultsOf(valuesOf(effective), settings)),
+      ...(saved?.defaults ?? defaultsOf(withoutIdleStorage(valuesOf(effective), settings), settings)),
       ...(isLocal && valuesOf({ pool: effective.pool })),
       ...(deployed && withoutIdleCache({ 'share-cache': deployed.shareCache ?? 'off' }, deployed.values)),
     },
@@ -84,8 +91,7 @@ export const isFile = (path: string): boolean => existsSync(path) && statSync(pa
 function readSaved(stateFolder: string): Saved {
   const read = (file: string): object => JSON.parse(readFileSync(join(stateFolder, file), 'utf8')) as object;
   const saved = read('settings.json') as Saved;
-  // Up to 0.6.0, `up` saved `storage` and used GlusterFS all the same.
-  return 'storage' in read('rig.json') ? saved : { ...saved, settings: pickValues(saved.settings, ({ flag }) => flag !== 'storage') };
+  return { ...saved, settings: withoutIdleStorage(saved.settings, read('rig.json')) };
 }
 
 function readFolder(folder: string): Record<string, string> {

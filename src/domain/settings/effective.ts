@@ -37,6 +37,12 @@ export function withoutIdleCache(values: SettingValues, { storage }: Readonly<Re
   return pickValues(values, ({ flag }) => flag !== 'share-cache' || storage === undefined);
 }
 
+/** Drops `storage` if the cluster does not use it. Up to 0.6.0, `up` saved that setting and used GlusterFS all the same. */
+export function withoutIdleStorage(values: SettingValues, cluster: { readonly storage?: unknown }): SettingValues {
+  const { storage: _storage, ...others } = values;
+  return cluster.storage === undefined ? others : values;
+}
+
 /** A value for display. Login rules look like a URL's credentials, but are none. */
 export function shownValue(flag: string, value: string): string {
   return settingSpecs.some((spec) => spec.flag === flag && spec.placeholder === 'RULES') ? value : withoutCredentials(value);

@@ -135,6 +135,16 @@ test('a storage that 0.6.0 saved and ignored is not restored', async () => {
   assert.equal((await restoreLocally(backUp({ storage: '/srv' })))['storage'], undefined);
 });
 
+test('a cluster that has stored no defaults since its upgrade from 0.6.0 is restored with the settings of its daemon', async () => {
+  for (const given of [{}, { storage: '/ignored' }])
+    for (const spec of savedSpecs.filter(({ flag, isPath }) => isPath === undefined && flag !== 'storage')) {
+      const taken = { 'share-cache': 'buffered', 'egress-mode': 'routed', mem: '900', [spec.flag]: otherValue(spec) };
+      const expected = await restoreLocally(localBackup({}, taken));
+      writeSavedSettings(folders, { settings: given, addresses: {}, imageInputs: {} });
+      assert.deepEqual(await restoreLocally(backUp({ ...taken, ...given })), expected, `${spec.flag} ${JSON.stringify(given)}`);
+    }
+});
+
 test('default servers are restored with their cache and routing, and without a warning', () => {
   const original = { shareCache: '1s', egressMode: 'routed' };
   assert.deepEqual([restoreOnServers(serversBackup({}), {}), warnings], [{ original, applied: {} }, '']);

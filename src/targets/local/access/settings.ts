@@ -1,0 +1,20 @@
+/** The settings of a local cluster, for `config`. */
+import { withoutIdleStorage, type SettingValues } from '../../../domain/settings/effective.ts';
+import type { ConfiguredSettings } from '../../../domain/settings/origins.ts';
+import type { LocalCluster } from '../description.ts';
+import { savedSpecs, type SavedSettings } from '../settings/saved-settings.ts';
+import { shareCacheOf } from '../settings/settings.ts';
+
+/** @param config the daemon's configuration; `null` if the cluster is down */
+export function localSettings(
+  cluster: LocalCluster,
+  { settings, defaults, addresses }: SavedSettings,
+  config: SettingValues | null,
+): ConfiguredSettings {
+  return {
+    applies: (spec) => savedSpecs.includes(spec),
+    given: withoutIdleStorage(settings, cluster),
+    defaults: defaults ?? { 'share-cache': shareCacheOf(cluster), 'egress-mode': cluster.egressMode ?? 'proxy' },
+    running: withoutIdleStorage(config ?? { ...addresses, pool: cluster.pool, image: cluster.image }, cluster),
+  };
+}
