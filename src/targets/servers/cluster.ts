@@ -1,4 +1,5 @@
 /** A deployed cluster. Its hosts provide the status, the token and `verify` if no daemon responds. */
+import { warn } from '../../util/output.ts';
 import { agentsOf, apiCluster, verifyTimeoutMs } from '../api-cluster.ts';
 import { createReporter } from '../status/from-daemon.ts';
 import type { Cluster } from '../target.ts';
@@ -10,6 +11,13 @@ export function serversCluster(connection: Connection): Cluster {
   const { name, api, servers } = connection;
   const base = apiCluster(name, api);
   const report = createReporter(api);
+  const readRequest: Cluster['changeRequest'] = async (options, output) => {
+    if (options['config'] === undefined) return base.changeRequest(options, output);
+    // Report an unreachable daemon before any usage error.
+    await api.status();
+    const { values } = await servers.refresh();
+    return (await import('../operations/change-request.ts')).serversRequest(options, values, output);
+  };
   return {
     ...base,
     async status(verbose) {
@@ -18,11 +26,11 @@ export function serversCluster(connection: Connection): Cluster {
     },
     verify: async () => (await import('./access/verify.ts')).verifyDeployed(connection, verifyTimeoutMs),
     async changeRequest(options, output) {
-      if (options['config'] === undefined) return base.changeRequest(options, output);
-      // Report an unreachable daemon before any usage error.
-      await api.status();
-      const { values } = await servers.refresh();
-      return (await import('../operations/change-request.ts')).serversRequest(options, values, output);
+      const request = await readRequest(options, output);
+      // The change itself needs only the API, so it also works if no host can be asked.
+      const deployment = request.change.kernels === 'spread' ? await servers.deployment().catch(() => null) : null;
+      if (deployment !== null) (await import('./plan/share-checks.ts')).warnOfSpreadKernels(deployment, (message) => warn(output, message));
+      return request;
     },
     agents: () =>
       agentsOf(api, async () => {
