@@ -1,4 +1,4 @@
-/** The clients and mount options of docs/operations/own-storage.md, against real servers. */
+/** The clients and mount options of docs/operations/deployment.md#mount-options, against real servers. */
 import assert from 'node:assert/strict';
 import { dirname, join } from 'node:path';
 import { after, before, describe, test, type TestContext } from 'node:test';

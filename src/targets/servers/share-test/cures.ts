@@ -34,5 +34,5 @@ const forAnyType: Cures = {
 /** @param types of the mounts that may be the cause */
 export function cureFor(id: Property['id'], types: readonly string[]): string {
   const [cure = forAnyType[id]] = types.flatMap((type) => byType[type]?.[id] ?? []);
-  return cure ?? "Use the kernel's NFS 4 or CephFS client, with the options in docs/operations/own-storage.md.";
+  return cure ?? "Use the kernel's NFS 4 or CephFS client, with the options in docs/operations/deployment.md#mount-options.";
 }
