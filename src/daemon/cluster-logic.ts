@@ -91,6 +91,7 @@ export function createClusterActor(settings: DaemonSettings, adapters: Adapters,
       image: settings.image,
       onQuorumLoss: settings.onQuorumLoss,
       placement: settings.kernels,
+      ownAgent: settings.ownAgent,
     },
     inspect: hooks.inspect,
   });

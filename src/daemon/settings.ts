@@ -13,6 +13,8 @@ export interface GivenSettings extends Settings {
   readonly keepsJobsWithJupyter?: boolean;
   /** Whether a lease that expires during an overload is acquired again. Under `run`, the operator's supervisor expects an exit. */
   readonly mayRegainLease?: boolean;
+  /** On servers, the hostname of this host's agent, whether or not it runs one. */
+  readonly ownAgent?: string;
   /** Reads the current deployment on servers. */
   readonly readDeployed?: () => DeployedSettings;
 }

@@ -131,6 +131,7 @@ export type ClusterToGateway =
   | { type: 'container.gone'; taskId: string }
   | { type: 'jupyter.died'; taskId: string }
   | { type: 'etcd.died'; taskId: string }
+  | LoadChanged
   | RosterChanged;
 
 type RosterChanged = { type: 'roster.changed'; roster: Roster };

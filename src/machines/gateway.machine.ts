@@ -25,6 +25,7 @@ export const gatewayMachine = gateway.createMachine({
   on: {
     'leader.changed': { actions: withEvent('noteLeader') },
     'container.gone': { actions: withEvent('noteGone') },
+    'load.changed': { actions: assign({ hasLoadChanged: true }) },
     'roster.changed': { actions: assign({ roster: ({ event }) => event.roster }) },
   },
   states: {
@@ -84,6 +85,7 @@ export const gatewayMachine = gateway.createMachine({
           { actions: withEvent('noteGone') },
         ],
         'jupyter.died': { guard: withEvent('isRoutedJupyterDead'), target: 'closing' },
+        'load.changed': {},
         'etcd.died': { actions: assign({ suspect: ({ event }) => event.taskId }) },
       },
     },

@@ -28,6 +28,7 @@ export interface DaemonRules {
   readonly inspect?: ((place: Place, actor: () => ClusterActor) => (event: InspectionEvent) => void) | undefined;
   readonly onQuorumLoss: OnQuorumLoss;
   readonly placement: KernelPlacement;
+  readonly ownAgent: string | undefined;
   /** Prefix of this cluster's place names, which separates clusters that share a network. */
   readonly prefix: string;
   /** Replaces Regent's statecharts, for example with a mutant. */
@@ -77,6 +78,7 @@ export class SimDaemons {
 
   start(): Place {
     const { clusterName, size, onQuorumLoss, ports, decided, failed, ended, inspect, prefix, compose = composeCluster } = this.#rules;
+    const { placement, ownAgent } = this.#rules;
     const place = `${prefix}daemon-${++this.#count}`;
     this.#network.drift(place, (this.#random.int(-1_000, 1_000) / 1_000) * maxDrift);
     const clock = this.#network.clockOf(place);
@@ -100,7 +102,7 @@ export class SimDaemons {
     const actor: ClusterActor = createActor(machine, {
       ...(inspect !== undefined && { inspect: inspect(place, () => actor) }),
       id: 'cluster',
-      input: { name: clusterName, size, need, image: initialSpec.image, onQuorumLoss, placement: this.#rules.placement },
+      input: { name: clusterName, size, need, image: initialSpec.image, onQuorumLoss, placement, ownAgent },
       clock,
     });
     actor.on('decision', (event) => decided(place, event));

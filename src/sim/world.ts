@@ -39,6 +39,8 @@ export interface WorldOptions {
   readonly onQuorumLoss?: OnQuorumLoss;
   /** Default: `leader`. */
   readonly placement?: KernelPlacement;
+  /** The only agent that shares the daemons' host, as on servers. By default, all of them may. */
+  readonly ownAgent?: string;
   /** Replaces Regent's statecharts, for example with a mutant. */
   readonly compose?: typeof composeCluster;
   /** Called with every line of the event log. */
@@ -107,6 +109,7 @@ export class SimWorld {
       standbys = 0,
       onQuorumLoss = 'accept-loss',
       placement = 'leader',
+      ownAgent,
       compose,
       inspect,
       onStory,
@@ -153,6 +156,7 @@ export class SimWorld {
       size,
       onQuorumLoss,
       placement,
+      ownAgent,
       compose,
       prefix,
       inspect,

@@ -75,6 +75,7 @@ async function serversMode(settings: GivenSettings): Promise<DaemonMode> {
     settings: {
       ...settings,
       mayRegainLease: true,
+      ownAgent: readPlacement(settings.name).host.name,
       keepsJobsWithJupyter,
       readDeployed: () => readPlacement(settings.name).deployment,
       isInspectorTunnelled: settings.inspect.startsWith('127.'),

@@ -47,6 +47,8 @@ export interface ClusterInput {
   readonly onQuorumLoss: OnQuorumLoss;
   /** Default: `leader`. */
   readonly placement?: KernelPlacement;
+  /** The hostname of the only agent that can run on the daemon's host. By default, any agent may run there. */
+  readonly ownAgent?: string | undefined;
 }
 
 /** The planned removal of a container. */
@@ -83,6 +85,7 @@ export interface ClusterContext {
   markedGone: readonly string[];
   /** Task ids of the containers that are evicted unless their etcd responds in time. */
   suspects: readonly string[];
+  ownAgent: ClusterInput['ownAgent'];
   /** The `load` chart's last report. */
   isOverloaded: boolean;
   /** Task ids of the containers whose etcd was severely starved of CPU at its last health check. */
@@ -164,7 +167,7 @@ export type ClusterTag =
   | 'deposed';
 
 /** The initial context, before the daemon has acquired its lease. */
-export function initialContext({ name, size, need, image, onQuorumLoss, placement = 'leader' }: ClusterInput): ClusterContext {
+export function initialContext({ name, size, need, image, onQuorumLoss, placement = 'leader', ownAgent }: ClusterInput): ClusterContext {
   return {
     name,
     size,
@@ -184,6 +187,7 @@ export function initialContext({ name, size, need, image, onQuorumLoss, placemen
     refused: [],
     markedGone: [],
     suspects: [],
+    ownAgent,
     isOverloaded: false,
     slow: [],
     unconfirmed: [],

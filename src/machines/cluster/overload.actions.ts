@@ -4,10 +4,17 @@ import { limits } from '../limits.ts';
 import { containerId, type ClusterContext, type On } from './context.ts';
 import { assignWith, enqueueWith } from './setup.ts';
 
+/** Mesos finds an agent unreachable by a timeout too, so that counts only for an agent that cannot share the daemon's load. */
+function isHostLost({ markedGone, unconfirmed, reports, ownAgent }: ClusterContext, taskId: string): boolean {
+  if (markedGone.includes(taskId)) return true;
+  if (ownAgent === undefined || !unconfirmed.some((task) => task.taskId === taskId)) return false;
+  return (reportOfTask(reports, taskId)?.hostname ?? ownAgent) !== ownAgent;
+}
+
 /** How long measured slowness excuses a container that does not respond; 0 if none was measured. */
-export function graceMs({ isOverloaded, slow }: ClusterContext, taskId: string): number {
-  if (isOverloaded) return limits.overloadGraceMs;
-  return slow.includes(taskId) ? limits.starvedGraceMs : 0;
+export function graceMs(context: ClusterContext, taskId: string): number {
+  if (context.isOverloaded && !isHostLost(context, taskId)) return limits.overloadGraceMs;
+  return context.slow.includes(taskId) ? limits.starvedGraceMs : 0;
 }
 
 export const overloadActions = {
@@ -15,6 +22,7 @@ export const overloadActions = {
 
   forwardLoad: enqueueWith(({ context, enqueue }, event: On<'load.changed'>) => {
     for (let slot = 0; slot < context.size; slot += 1) enqueue.sendTo(containerId(slot), event);
+    enqueue.sendTo('gateway', event);
     enqueue.sendTo('rollout', event);
   }),
 

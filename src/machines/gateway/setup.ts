@@ -35,6 +35,8 @@ export interface GatewayContext {
   silences: number;
   /** Task ids of the containers in which Jupyter has failed to start since the route was last open. */
   failedOn: readonly string[];
+  /** Whether an overload has begun or ended since the route was last open. It may then explain those failures. */
+  hasLoadChanged: boolean;
   /** The cause of the latest failure to start. */
   failure: JupyterFailure;
   /** Failed rounds of start attempts since the route was last open. It determines the backoff. */
@@ -58,6 +60,7 @@ export function initialContext({ route }: GatewayInput): GatewayContext {
     attempts: 0,
     silences: 0,
     failedOn: [],
+    hasLoadChanged: false,
     failure: noFailure,
     rounds: 0,
     roster: null,
@@ -171,18 +174,18 @@ export const gateway = setup({
     }),
     /**
      * Resets the failure state when the route opens. If Jupyter failed to start in exactly one container, and that is not the routed one,
-     * that container is faulty and is evicted.
+     * that container is faulty and is evicted, unless the two starts ran under different loads.
      */
     settleFailures: enqueueActions(({ context, enqueue }) => {
       const [failed, ...others] = context.failedOn;
-      if (failed !== undefined && others.length === 0 && failed !== context.route.container) {
+      if (failed !== undefined && others.length === 0 && failed !== context.route.container && !context.hasLoadChanged) {
         enqueue.sendParent({
           type: 'service.condemn',
           taskId: failed,
           why: `Jupyter does not start in it, but starts in ${routedNodeOf(context).taskId}: ${context.failure.words}`,
         } satisfies GatewayToCluster);
       }
-      enqueue.assign({ failedOn: [], failure: noFailure, rounds: 0, silences: 0, attempts: 0 });
+      enqueue.assign({ failedOn: [], hasLoadChanged: false, failure: noFailure, rounds: 0, silences: 0, attempts: 0 });
     }),
   },
   guards: {

@@ -2,7 +2,9 @@
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { composeCluster } from '../../../src/composition.ts';
+import type { LoadCounters } from '../../../src/domain/monitoring/host-load.ts';
 import { limits } from '../../../src/machines/limits.ts';
+import { loseHost } from '../../../src/sim/faults/hosts.ts';
 import { Random } from '../../../src/sim/random.ts';
 import { startRollout } from '../../../src/sim/rollouts.ts';
 import { SimWorld, type WorldOptions } from '../../../src/sim/world.ts';
@@ -43,6 +45,21 @@ const measuring =
     const readLoad = () => ({ ...options.readLoad(), cpuWaitMs: share * Math.min(options.now(), endMs) });
     return composeCluster(ports, { ...options, readLoad });
   };
+
+/** Daemons that measure full waiting as long as the condition holds. */
+const measuringWhile =
+  (isLoaded: () => boolean): typeof composeCluster =>
+  (ports, options) => {
+    let last = options.readLoad();
+    const readLoad = (): LoadCounters => {
+      const now = options.readLoad();
+      return (last = { ...now, cpuWaitMs: last.cpuWaitMs + (isLoaded() ? now.atMs - last.atMs : 0) });
+    };
+    return composeCluster(ports, { ...options, readLoad });
+  };
+
+const isOverloaded = ({ daemons }: SimWorld): boolean =>
+  daemons.places.some((place) => daemons.actorOf(place)?.getSnapshot().context.isOverloaded);
 
 for (const seed of [1, 2, 3]) {
   test(`ten slow minutes cost no container and no daemon, and cause one warning (seed ${seed})`, async (t) => {
@@ -128,4 +145,41 @@ test('a rollout that became blocked during an overload rolls back within its usu
   const hasFailed = (): boolean => world.eventsOf('rollout.failed').length > 0;
   assert.equal(await world.run(60_000, hasFailed), false);
   await awaitState(world, limits.overloadHoldMs + limits.rolloutBlockedMs, hasFailed);
+});
+
+for (const [which, isOwn, isReplaced] of [
+  ["another host than the overloaded daemon's is replaced once Mesos reports it", false, true],
+  ["the overloaded daemon's host keeps its grace", true, false],
+] as const)
+  test(`an unreachable container on ${which}`, async (t) => {
+    const world = await healthyWorld(t, { compose: measuring(1), ownAgent: 'agent1' });
+    const { taskId, agentId } = world.containers.living.find((each) => (each.agentId === 'agent1') === isOwn) ?? assert.fail();
+    loseHost(world, new Random(1), agentId, 'partition', { activeDaemon: false, leadingMaster: false, storeLeader: false });
+    const isLost = (): boolean => world.eventsOf('container.lost').some(({ fields }) => fields.taskId === taskId);
+    assert.equal(await world.run(150_000, isLost), isReplaced);
+    assert.equal(world.eventsOf('container.unreachable').length, 1);
+  });
+
+test('an unreachable container keeps its grace if any agent may share the overloaded host, until its agent is marked gone', async (t) => {
+  const world = await healthyWorld(t, { compose: measuring(1) });
+  const { agentId } = world.containers.all.get(followerOf(world)) ?? assert.fail();
+  loseHost(world, new Random(1), agentId, 'power cut', { activeDaemon: false, leadingMaster: false, storeLeader: false });
+  assert.equal(await world.run(150_000, () => world.eventsOf('container.evicting').length > 0), false);
+  world.mesos.markGone(agentId);
+  await awaitState(world, 120_000, () => world.eventsOf('container.lost').length > 0);
+});
+
+test('a container in which Jupyter failed to start during an overload is kept if Jupyter starts elsewhere afterwards', async (t) => {
+  let isLoaded = true;
+  const world = await healthyWorld(t, { compose: measuringWhile(() => isLoaded) });
+  const leader = world.leader ?? assert.fail();
+  world.containers.brokenJupyter = 'everywhere';
+  world.containers.killJupyter(leader);
+  await awaitState(world, 300_000, () => world.eventsOf('jupyter.relocating').length > 0);
+  isLoaded = false;
+  await awaitState(world, 60_000, () => !isOverloaded(world));
+  world.containers.brokenJupyter = null;
+  await awaitState(world, 120_000);
+  assert.notEqual(world.leader, leader);
+  assert.deepEqual(world.eventsOf('container.evicting'), []);
 });

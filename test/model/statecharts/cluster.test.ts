@@ -209,7 +209,7 @@ const hasDeadMajority = (context: ClusterContext): boolean => {
 /** Whether the cluster was formed when the step's actions ran. Hostnames that the same step assigns come later, so they are ignored. */
 const wasFormed = (step: Step): boolean => isFormed({ ...contextOf(step), names: (step.from.context as ClusterContext).names });
 
-const mayBeSlow = ({ isOverloaded, slow }: ClusterContext, taskId: string): boolean => isOverloaded || slow.includes(taskId);
+const mayBeSlow = ({ isOverloaded, markedGone, slow }: ClusterContext, taskId: string): boolean => (isOverloaded && !markedGone.includes(taskId)) || slow.includes(taskId);
 
 /** The features by which the search tells states apart: each pair of regions, and regions combined with the container reports. */
 function novelty(run: Run): readonly string[] {
@@ -848,11 +848,11 @@ describeStatechart(clusterMachine.provide({ delays: { overloadGraceMs } }) as un
           assert.equal(sentOf(step, 'leader.changed').length, leads ? 1 : 0);
       }
     },
-    'the rollout and every container know whether the host is overloaded': () => (step) => {
+    'the rollout, the gateway chart and every container know whether the host is overloaded': () => (step) => {
       const { isOverloaded, size } = contextOf(step);
       for (const { slot, input } of step.started) if (slot === 'container') assert.partialDeepStrictEqual(input, { isOverloaded });
       if (!isEvent(step, 'load.changed')) assert.equal(isOverloaded, (step.from.context as ClusterContext).isOverloaded);
-      else if (isServing(step)) assert.equal(sentOf(step, 'load.changed').length, size + 1);
+      else if (isServing(step)) assert.equal(sentOf(step, 'load.changed').length, size + 2);
     },
     'an unused offer is declined at once': () => (step) => {
       if (!isEvent(step, 'offer.unused') || !step.from.matches('serving')) return;

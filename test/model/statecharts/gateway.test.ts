@@ -95,6 +95,7 @@ describeStatechart(gatewayMachine, {
   events: () => [
     ...[a, b, null].map((leader) => ({ type: 'leader.changed', leader })),
     { type: 'roster.changed', roster: { placement: 'leader', hosts: [] } },
+    { type: 'load.changed', isOverloaded: false },
     ...['a', 'b'].flatMap((taskId) => [
       { type: 'container.gone', taskId },
       { type: 'jupyter.died', taskId },
@@ -318,15 +319,18 @@ describeStatechart(gatewayMachine, {
         );
       };
     },
-    'a container in which Jupyter fails to start is evicted only if Jupyter starts in another and failed nowhere else': () => {
+    'a container in which Jupyter fails to start is evicted only if Jupyter starts in another under the same load and failed nowhere else': () => {
       let failed = new Set<string>();
-      return ({ from, to, told }) => {
+      let isSameLoad = true;
+      return ({ from, to, told, move }) => {
+        if (from.matches('open')) isSameLoad = true;
+        else if (move?.kind === 'event' && move.event.type === 'load.changed') isSameLoad = false;
         const condemned = told.filter(({ type }) => type === 'service.condemn').map(({ taskId }) => taskId as string);
         const { route, failedOn } = from.context as Context;
         failed = new Set(failedOn);
         if (to.matches('open') && !from.matches('open')) {
           const here = route.container ?? (to.context as Context).route.container ?? '';
-          assert.deepEqual(condemned, failed.size === 1 && !failed.has(here) ? [...failed] : []);
+          assert.deepEqual(condemned, isSameLoad && failed.size === 1 && !failed.has(here) ? [...failed] : []);
           assert.deepEqual((to.context as Context).failedOn, []);
         } else if (!to.matches('ending')) assert.deepEqual(condemned, []);
       };
