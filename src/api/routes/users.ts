@@ -13,6 +13,8 @@ const invitation = s.object({
   url: s.string('Sets the password, once; the login page if the user is not invited'),
   expiresAtMs: s.number(),
 });
+const pausedJobs = s.array(s.string());
+const jobsError = s.described(s.nullable(s.string()), "Why the user's jobs may not be paused");
 
 const user = s.object({
   name: s.string(),
@@ -47,9 +49,9 @@ export const setUserRole = route({
   id: 'setUserRole',
   method: 'POST',
   path: '/v1/users/set-role',
-  summary: "Change a user's role, and close the user's connections",
+  summary: "Change a user's role, and close the user's connections; a viewer's jobs are paused",
   request: s.object({ name, role }),
-  response: s.object({ user, unconfirmed }),
+  response: s.object({ user, unconfirmed, pausedJobs: s.optional(pausedJobs), jobsError: s.optional(jobsError) }),
 });
 
 export const resetUser = route({
@@ -75,8 +77,8 @@ export const removeUser = route({
       s.array(s.object({ id: s.string(), notebook: s.nullable(s.string()), busy: s.boolean(), container: s.nullable(s.string()) })),
       'All running kernels, because the user may have started code in any',
     ),
-    pausedJobs: s.array(s.string()),
-    jobsError: s.described(s.nullable(s.string()), "Why the user's jobs may not be paused"),
+    pausedJobs,
+    jobsError,
   }),
 });
 

@@ -25,8 +25,8 @@ const usage = { next: 'Run `./regent users --help`.' };
 const deadline = { timeoutMs: 30_000 };
 
 /**
- * Runs an action of `regent users`. Exits with 1 if a gateway has not confirmed a change that takes access away, or if a removed user's
- * jobs may still run.
+ * Runs an action of `regent users`. Exits with 1 if a gateway has not confirmed a change that takes access away, or if the jobs of a
+ * removed or demoted user may still run.
  */
 export async function users(options: UsersOptions, output: Output, args: readonly string[]): Promise<number> {
   const [action = 'list', name, role] = args;
@@ -60,8 +60,11 @@ function prepare(action: string, given: string | undefined, third: string | unde
         const link = result.user.isInvited ? linkText(result.invitation) : `The user signs on here:\n\n${result.invitation.url}`;
         return { result, text: `Added ${name} (${role}). ${rules}${link}` };
       }
-      case 'set-role':
-        return { result: await api.call(setUserRole, { name, role }, deadline), text: `${name} now has the role ${role}.` };
+      case 'set-role': {
+        const result = await api.call(setUserRole, { name, role }, deadline);
+        const lines = [`${name} now has the role ${role}.`, ...pausedLines(result.pausedJobs)];
+        return { result, text: lines.join('\n'), failure: unpausedError(result.jobsError) };
+      }
       case 'reset': {
         const result = await api.call(resetUser, { name, ...lifetime }, deadline);
         const next = result.invitation === null ? 'Single sign-on still works.' : linkText(result.invitation);
@@ -72,10 +75,10 @@ function prepare(action: string, given: string | undefined, third: string | unde
         const kernels = result.kernels.map((kernel) => [`  ${labelOf(kernel)}`, kernel.container ?? '', kernel.busy ? 'busy' : 'idle']);
         const lines = [
           result.hadAccount ? `Removed ${name}.` : `${name} has no account, and is blocked from single sign-on.`,
-          ...result.pausedJobs.map((job) => `Paused the job "${job}".`),
+          ...pausedLines(result.pausedJobs),
           kernels.length === 0 ? 'No kernel is running.' : `These kernels of all users keep running:\n${table(kernels)}`,
         ];
-        return { result, text: lines.join('\n'), failure: result.jobsError === null ? undefined : unpausedError(result.jobsError) };
+        return { result, text: lines.join('\n'), failure: unpausedError(result.jobsError) };
       }
       case 'forget-gateway':
         return { result: await api.call(forgetGateway, { gateway: name }), text: `Forgot the gateway ${name}.` };
@@ -89,8 +92,12 @@ function prepare(action: string, given: string | undefined, third: string | unde
   };
 }
 
-const unpausedError = (why: string): RegentError =>
-  new RegentError('REGENT_NOT_DONE', `cannot pause the user's jobs: ${why}`, { next: 'Repeat this command when that is resolved.' });
+const pausedLines = (jobs: readonly string[] = []): readonly string[] => jobs.map((job) => `Paused the job "${job}".`);
+
+function unpausedError(why: string | null = null): RegentError | undefined {
+  if (why === null) return undefined;
+  return new RegentError('REGENT_NOT_DONE', `cannot pause the user's jobs: ${why}`, { next: 'Repeat this command when that is resolved.' });
+}
 
 function readRole(text: string | undefined): Role {
   const role = roles.find((each) => each === text?.toLowerCase());

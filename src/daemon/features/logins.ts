@@ -105,6 +105,14 @@ function serveUsers({ api, accounts, scheduler, settings, emit, status }: Contex
     return { name, account, user: account && describe(all, account), unconfirmed: await accounts.unconfirmed() };
   }
 
+  /** Never rejects, because the change of the account is already stored. */
+  function pauseJobsOf(names: readonly string[]): Promise<{ pausedJobs: readonly string[]; jobsError: string | null }> {
+    return scheduler.pauseJobsOf(names).then(
+      (pausedJobs) => ({ pausedJobs, jobsError: null }),
+      (error: unknown) => ({ pausedJobs: [], jobsError: errorMessageOf(error) }),
+    );
+  }
+
   api.handle(listUsers, async () => {
     requireLogins();
     const all = await accounts.change();
@@ -121,8 +129,8 @@ function serveUsers({ api, accounts, scheduler, settings, emit, status }: Contex
   });
 
   api.handle(setUserRole, async ({ name: given, role }) => {
-    const { user, unconfirmed } = await change(given, 'role set', role, (all, name) => changes.setRole(all, name, role));
-    return { user: user as User, unconfirmed };
+    const { name: changed, user, unconfirmed } = await change(given, 'role set', role, (all, name) => changes.setRole(all, name, role));
+    return { user: user as User, unconfirmed, ...(role === 'viewer' && (await pauseJobsOf([changed]))) };
   });
 
   api.handle(resetUser, async ({ name: given, lifetimeMs }) => {
@@ -143,10 +151,7 @@ function serveUsers({ api, accounts, scheduler, settings, emit, status }: Contex
       return after;
     });
     const kernels = status().containers.flatMap(({ name, kernels: own = [] }) => own.map((kernel) => ({ ...kernel, container: name })));
-    const jobs = await scheduler.pauseJobsOf([removed, ...dropped]).then(
-      (pausedJobs) => ({ pausedJobs, jobsError: null }),
-      (error: unknown) => ({ pausedJobs: [], jobsError: errorMessageOf(error) }),
-    );
+    const jobs = await pauseJobsOf([removed, ...dropped]);
     return { removed, hadAccount: dropped.includes(removed), unconfirmed, kernels, ...jobs };
   });
 

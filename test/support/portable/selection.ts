@@ -22,7 +22,7 @@ export const linuxOnly: Readonly<Record<string, readonly string[]>> = {
   ],
   'need Unix sockets or several loopback addresses': [
     'adapters/{errors,readiness}',
-    'cli/rotate',
+    'cli/{drain,interrupted-checks,rotate,set-role}',
     'daemon/job-actions',
     'targets/{external/upgrade-deployment,operations/etcd-operations}',
     'adapters/docker/{api-version,client}',
