@@ -2,13 +2,16 @@
 import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { installationRoot, pageFolder } from '../src/util/installation.ts';
+import { installationRoot, pageBuildProblem, pageFolder } from '../src/util/installation.ts';
 import { leave } from '../src/cli/leave.ts';
 
 async function fail(message: string): Promise<never> {
   process.stderr.write(`regent: ${message}\n`);
   return leave(3);
 }
+
+const problem = pageBuildProblem();
+if (problem !== null) await fail(`${problem}. Move the checkout to a path without that character.`);
 
 const vite = join(installationRoot, 'node_modules/vite/bin/vite.js');
 if (!existsSync(vite)) await fail('the dependencies are not installed. Run `npm ci` first.');

@@ -7,6 +7,13 @@ export const installationRoot: string = resolve(import.meta.dirname, '../..');
 /** The inspector's built page. It is beside the modules that it is built from, because checkouts may share a cache. */
 export const pageFolder: string = join(installationRoot, 'node_modules/.regent-page');
 
+/** Why the page cannot be built here, or `null`. Vite reads a path as a URL, and drops its query and fragment. */
+export function pageBuildProblem(): string | null {
+  const character = /[#?]/.exec(installationRoot)?.[0];
+  if (character === undefined) return null;
+  return `cannot build the inspector's page: the path "${installationRoot}" contains "${character}"`;
+}
+
 export const { version } = JSON.parse(readFileSync(join(installationRoot, 'package.json'), 'utf8')) as { readonly version: string };
 
 /** The launcher writes this marker when it copies an npm package. A checkout has none. */

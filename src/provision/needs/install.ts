@@ -1,7 +1,8 @@
 /** Installs the missing needs. Each step ends with a rename or is completed by dpkg, so the next run resumes an interrupted one. */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { installationRoot } from '../../util/installation.ts';
+import { MachineError } from '../../domain/errors.ts';
+import { installationRoot, pageBuildProblem } from '../../util/installation.ts';
 import { isEtcdInstalled } from '../image/etcd-layer.ts';
 import { cacheDirectory, nodeImage, type NotebookPackages } from '../image/image.ts';
 import { settleAll } from '../image/steps.ts';
@@ -30,6 +31,11 @@ export async function installNeeds(needs: Needs, log: Log): Promise<void> {
   const cache = cacheDirectory();
   const { buildTools, packages, python, scripts, page, image } = findMissing(needs, cache);
   if (buildTools.length + packages.length === 0 && !python && !scripts && !page && image === undefined) return;
+  const problem = page ? pageBuildProblem() : null;
+  if (problem !== null)
+    throw new MachineError(problem, {
+      next: 'Move the checkout to a path without that character. In an npm installation, set REGENT_CACHE to one.',
+    });
   requireInstallable([...buildTools, ...packages]);
   if (scripts || page)
     requireWritable(
