@@ -149,12 +149,27 @@ export async function serveCalls(deployer: Deployer, requests: Readable, replies
 /**
  * Returns a function that calls the deployer's operations over these streams.
  * @param exited resolves to the error for all calls once the deployer has exited
+ * @param onProgress receives the lines that the deployer sends between its replies
  */
-export function callsOver(label: string, replies: Readable, requests: Writable, exited: Promise<Error>): Call {
+export function callsOver(
+  label: string,
+  replies: Readable,
+  requests: Writable,
+  exited: Promise<Error>,
+  onProgress?: (line: string) => void,
+): Call {
+  async function readReply(): Promise<unknown> {
+    for (;;) {
+      const message = (await readMessage(replies)) as { readonly progress?: string };
+      if (message.progress === undefined) return message;
+      onProgress?.(message.progress);
+    }
+  }
+
   let latest: Promise<unknown> = Promise.resolve();
   return async (operation, ...input) => {
     writeMessage(requests, { operation, input });
-    latest = latest.then(() => readMessage(replies)).catch(() => exited);
+    latest = latest.then(readReply).catch(() => exited);
     const message = await latest;
     if (message instanceof Error) throw message;
     const error = decodeError(message);

@@ -42,6 +42,8 @@ export interface Server {
   download(artifact: Artifact): Archive;
   /** Calls the deployer, which runs from this command's version of Regent. */
   readonly call: Call;
+  /** Receives the progress of the deployer's build. */
+  onProgress?: (line: string) => void;
   /** Deletes the installation and the configuration. */
   uninstall(options: { readonly withData: boolean }): Promise<void>;
   close(): void;

@@ -33,6 +33,7 @@ async function* afterNul(chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer> 
 
 export class SshServer implements Server {
   readonly label: string;
+  onProgress?: (line: string) => void;
   readonly #connection: SshHost;
   readonly #paths: HostPaths;
   readonly #version: string;
@@ -116,7 +117,7 @@ export class SshServer implements Server {
       const node = ['env', `NODE_COMPILE_CACHE=${copy}/.cache/compile`, `${copy}/node_modules/.bin/node`];
       const session = this.spawn([...node, `${copy}/src/targets/servers/host/main.ts`, JSON.stringify(this.#paths)]);
       const failure = exitOf(session).then(({ stderr }) => this.#lost(stderr.trim().slice(-1_500)));
-      this.#deployer = callsOver(this.label, session.stdout, session.stdin, failure);
+      this.#deployer = callsOver(this.label, session.stdout, session.stdin, failure, (line) => this.onProgress?.(line));
     }
     return this.#deployer(operation, ...input);
   };

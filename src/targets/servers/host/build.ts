@@ -20,7 +20,12 @@ export async function buildArtifacts(...args: Parameters<typeof build>): Promise
   return await build(...args).finally(() => attempt(() => setPriority(priority)));
 }
 
-async function build({ install }: HostPaths, packages: NotebookPackages | null, run: HookContext['run']): Promise<string | null> {
+async function build(
+  { install }: HostPaths,
+  packages: NotebookPackages | null,
+  run: HookContext['run'],
+  log: (line: string) => void,
+): Promise<string | null> {
   const publish = async (artifact: string, sources: Readonly<Record<string, string>>): Promise<void> => {
     const [folder, partial] = [join(install, artifact), join(install, `${artifact}.partial`)];
     if (existsSync(folder)) return;
@@ -37,13 +42,13 @@ async function build({ install }: HostPaths, packages: NotebookPackages | null, 
   if (!existsSync(stamp)) await run('rm', ['-rf', '--one-file-system', cache], slowStep);
   mkdirSync(stamp, { recursive: true });
   const { etcdPath } = nodeImage(cache);
-  if (!existsSync(etcdPath)) await buildEtcdLayer(cache, etcdPath, () => undefined);
+  if (!existsSync(etcdPath)) await buildEtcdLayer(cache, etcdPath, log);
   await installEtcd(cache, etcdPath);
   await publish(etcdArtifactPath(), Object.fromEntries(etcdPrograms.map((program) => [program, join(cache, 'bin', program)])));
   if (packages === null) return null;
 
   if (!existsSync(join(cache, 'python/bin/pip'))) await run('python3', ['-I', '-m', 'venv', '--clear', join(cache, 'python')], slowStep);
-  const { tag, path } = await buildImage(cache, () => undefined, packages);
+  const { tag, path } = await buildImage(cache, log, packages);
   await publish(imageArtifactPath(tag), { [imageFile]: path });
   return tag;
 }

@@ -33,13 +33,15 @@ export class Deployer {
   readonly #paths: HostPaths;
   readonly #parts: readonly Part[];
   readonly #run: HookContext['run'];
+  readonly #onProgress: (line: string) => void;
   #session: { readonly record: HostRecord; readonly secrets: Secrets } | undefined;
   #restore: ShareRestore | undefined;
 
-  constructor(paths: HostPaths, parts: readonly Part[], run: HookContext['run']) {
+  constructor(paths: HostPaths, parts: readonly Part[], run: HookContext['run'], onProgress: (line: string) => void = () => undefined) {
     this.#paths = paths;
     this.#parts = parts;
     this.#run = run;
+    this.#onProgress = onProgress;
   }
 
   /** Selects the deployment for the following operations, without storing it. */
@@ -190,9 +192,13 @@ export class Deployer {
     await this.stopDaemon();
   }
 
-  /** Builds etcd, and the image unless `packages` is `null`. Returns the image's tag. */
-  async build(packages: NotebookPackages | null): Promise<string | null> {
-    return (await import('./build.ts')).buildArtifacts(this.#paths, packages, this.#run);
+  /**
+   * Builds etcd, and the image unless `packages` is `null`. Returns the image's tag.
+   * @param goProxy the workstation's GOPROXY. This host's own takes precedence, because it may be on another network.
+   */
+  async build(packages: NotebookPackages | null, goProxy: string | null): Promise<string | null> {
+    if (goProxy !== null) process.env['GOPROXY'] ??= goProxy;
+    return (await import('./build.ts')).buildArtifacts(this.#paths, packages, this.#run, this.#onProgress);
   }
 
   /** Appends to the backup's archive. `null` confirms that it is complete and verified, and resolves to warnings. */

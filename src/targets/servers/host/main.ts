@@ -3,7 +3,7 @@ import { flushCompileCache } from 'node:module';
 import { bypassProxy } from '../../../util/program-environment.ts';
 import { parts } from '../parts.ts';
 import type { HostPaths } from '../paths.ts';
-import { serveCalls } from '../protocol.ts';
+import { serveCalls, writeMessage } from '../protocol.ts';
 import { runProgram } from '../run-program.ts';
 import { Deployer } from './deployer.ts';
 
@@ -11,6 +11,11 @@ process.umask(0o022);
 bypassProxy();
 // Flush now: a write at exit could recreate the installation after `undeploy` has deleted it.
 flushCompileCache();
-await serveCalls(new Deployer(JSON.parse(process.argv[2] ?? '') as HostPaths, parts, runProgram), process.stdin, process.stdout);
+const onProgress = (progress: string): void => void writeMessage(process.stdout, { progress });
+await serveCalls(
+  new Deployer(JSON.parse(process.argv[2] ?? '') as HostPaths, parts, runProgram, onProgress),
+  process.stdin,
+  process.stdout,
+);
 // The workstation has disconnected and lost its lock, so unfinished work must not continue.
 process.exit();

@@ -81,6 +81,7 @@ async function build(session: Session, builder: Server, unbuilt: readonly Artifa
   const image = unbuilt.find(({ path }) => path === imageArtifactPath(target.deployment.image.tag));
   const what = `building ${image === undefined ? 'etcd' : 'the node image'}, which takes a few minutes`;
   session.environment.onDetail(target.buildHere === undefined ? `${builder.label}: ${what}` : what);
+  builder.onProgress = (line) => session.environment.onDetail(`${builder.label}: ${line}`);
   const local = await target.buildHere?.();
   const builtTag = local?.tag ?? (await buildOnHost(builder, image === undefined ? null : target.packages));
   const tag = (image && builtTag) ?? target.deployment.image.tag;
@@ -100,7 +101,7 @@ async function buildOnHost(builder: Server, packages: Target['packages']): Promi
   const tools = buildTools.filter(({ provides }) => missing.includes(provides)).map(({ name }) => name);
   try {
     if (tools.length > 0) await builder.installPackages(tools);
-    return await builder.call('build', packages);
+    return await builder.call('build', packages, process.env['GOPROXY'] ?? null);
   } catch (cause) {
     if (hasCode(cause, 'REGENT_HOST_LOST') || hasCode(cause, 'REGENT_USAGE')) throw cause;
     throw new MachineError(`cannot build the node image: ${errorMessageOf(cause)}`, {

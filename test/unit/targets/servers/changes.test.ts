@@ -124,6 +124,13 @@ test('if no machine has the image, one host builds it and the cluster uses the r
   assert.equal(site.requireConverged(all).image.tag, 'built');
 });
 
+test("the host that builds the image gets the workstation's GOPROXY, and its progress is shown", async (t) => {
+  t.mock.property(process, 'env', { ...process.env, GOPROXY: 'https://go.example.org' });
+  using site = new SimulatedSite();
+  await site.deploy(all, { hasImage: false });
+  assert.ok(site.details.includes('192.0.2.1: modules from https://go.example.org'), site.details.join('\n'));
+});
+
 test('a host that joins during a change of the image gets both images', async () => {
   using site = await deployedSite();
   await site.deploy([...all, 4], { image: { tag: 'second', archive: '' } });

@@ -8,7 +8,7 @@ import { test } from 'node:test';
 import { localAddresses } from '../../../../src/adapters/local-addresses.ts';
 import type { Deployer } from '../../../../src/targets/servers/host/deployer.ts';
 import { serveRequest } from '../../../../src/targets/servers/host-service/operations.ts';
-import { askHost, callsOver, HostCall, serveCalls } from '../../../../src/targets/servers/protocol.ts';
+import { askHost, callsOver, HostCall, serveCalls, writeMessage } from '../../../../src/targets/servers/protocol.ts';
 import { hostServiceProgram } from '../../../../src/targets/servers/host-service/ssh-channel.ts';
 import { hostPaths } from '../../../../src/targets/servers/paths.ts';
 
@@ -92,4 +92,13 @@ test('calls to the deployer run concurrently, and a disconnect ends the session 
   await served;
   replies.end();
   await assert.rejects(unfinished, { message: 'exited' });
+});
+
+test("the deployer's progress arrives before the reply to its call", async () => {
+  const [requests, replies, shown] = [new PassThrough(), new PassThrough(), Promise.withResolvers<string>()];
+  const reply = callsOver('a', replies, requests, new Promise(() => undefined), shown.resolve)('build', null, null);
+  writeMessage(replies, { progress: 'Debian 13 …' });
+  assert.equal(await Promise.race([shown.promise, reply]), 'Debian 13 …');
+  writeMessage(replies, { reply: 'tag' });
+  assert.equal(await reply, 'tag');
 });

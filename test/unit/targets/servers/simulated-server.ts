@@ -100,8 +100,11 @@ export class SimulatedServer {
       for (const name of Object.keys(secrets)) this.receivedSecrets.add(name);
       open(record, secrets);
     };
-    deployer.build = () => reach(() => this.artifacts.add('images/built'), 'build').then(() => 'built');
-    return {
+    deployer.build = (_packages, goProxy) => {
+      server.onProgress?.(`modules from ${goProxy}`);
+      return reach(() => this.artifacts.add('images/built'), 'build').then(() => 'built');
+    };
+    const server: Server = {
       label: this.address,
       survey: () => reach(() => this.facts),
       findMissing: (names) => reach(() => names.filter((name) => !this.commands.has(name))),
@@ -119,6 +122,7 @@ export class SimulatedServer {
       uninstall: ({ withData }) => reach(() => this.#uninstall(withData), 'uninstall'),
       close: () => undefined,
     };
+    return server;
   }
 
   #uninstall(withData: boolean): void {

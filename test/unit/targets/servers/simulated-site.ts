@@ -42,6 +42,7 @@ export class SimulatedSite implements Disposable {
   healedAtMs = 0;
   /** The indexes of the store's members. */
   members: readonly number[] = [];
+  readonly details: string[] = [];
   readonly drained = new Set<string>();
   readonly containerSettings: Record<string, string | undefined> = {};
   readonly parts: Part[] = [this.#network(), this.#store()];
@@ -205,7 +206,7 @@ export class SimulatedSite implements Disposable {
       parts: this.parts,
       paths: hostPaths('lab'),
       clock: { now: () => this.nowMs, sleep: async (ms) => void (this.nowMs += ms) },
-      onDetail: () => undefined,
+      onDetail: (text) => void this.details.push(text),
       waitTimeoutMs: 10_000,
       isForced,
       workloadOf: () => ({
