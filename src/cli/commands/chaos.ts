@@ -1,6 +1,7 @@
 import { RegentError, UsageError } from '../../domain/errors.ts';
 import { faultNames, type FaultName } from '../../domain/fault-names.ts';
 import type { RoundSummary } from '../../verify/chaos/round.ts';
+import { exitOnInterrupt } from '../../util/interrupted.ts';
 import { printResult, type Output } from '../../util/output.ts';
 import type { Options } from '../../config/options.ts';
 import { withContainerLabels } from '../../domain/containers/container-labels.ts';
@@ -12,10 +13,13 @@ import { integerOption } from '../integer-option.ts';
 
 type ChaosOptions = Options & { readonly count: string; readonly seed: string; readonly yes?: boolean };
 
+const leftovers = 'Test kernels, and files named verify-*, .verify-* or chaos-* among the notebooks, may remain. You can remove them.';
+
 export async function chaos(options: ChaosOptions, output: Output, [name]: readonly string[]): Promise<number> {
   const fault = [...faultNames, 'mix' as const].find((each) => each === name);
   if (fault === undefined) throw new UsageError(`unknown fault "${name}"`, { next: `Available faults: ${faultNames.join(', ')}, mix.` });
   const run = { count: positiveInteger('count', options.count), seed: positiveInteger('seed', options.seed) };
+  exitOnInterrupt(output.err, leftovers);
   if (fault !== 'mix') return repeat(fault, run, options, output);
   return mix({ ...run, cluster: findLocalName(options, 'chaos mix', rehearseOnServers) }, output);
 }
@@ -67,7 +71,10 @@ async function repeat(name: FaultName, { count, seed }: Omit<ChaosRun, 'cluster'
 async function mix(run: ChaosRun, output: Output): Promise<number> {
   const { count, seed } = run;
   let injected = 0;
-  const mixed = await injectMix(run, (fault) => output.quiet || output.err(`  ${++injected}/${count} ${fault}\n`));
+  const mixed = await injectMix(run, {
+    onFault: (fault) => output.quiet || output.err(`  ${++injected}/${count} ${fault}\n`),
+    onProgress: (message) => output.quiet || output.err(`  ${message}\n`),
+  });
   if (!output.quiet) for (const reason of mixed.refused) output.err(`  refused a fault: ${reason}\n`);
   const summary = `mix: ${mixed.faults.length} faults, longest downtime ${mixed.serviceGapMs} ms, healthy after ${mixed.repairedMs} ms`;
   const outcome = mixed.ok ? `Nothing was lost: ${mixed.used.join(', ')}.` : mixed.failed.map((sentence) => `✗ ${sentence}`).join('\n');

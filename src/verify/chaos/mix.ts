@@ -47,15 +47,19 @@ export interface MixResult {
   readonly failed: readonly string[];
 }
 
-/**
- * Injects `count` random faults while workloads run.
- * @param report called with the description of each injected fault
- */
+export interface MixReporter {
+  /** Receives the description of each injected fault. */
+  readonly onFault: (description: string) => void;
+  /** Receives each step after the last fault, as it begins. */
+  readonly onProgress: (message: string) => void;
+}
+
+/** Injects `count` random faults while workloads run. */
 export async function runMix(
   cluster: ChaosCluster,
   count: number,
   random: () => number,
-  report: (message: string) => void,
+  { onFault, onProgress }: MixReporter,
 ): Promise<MixResult> {
   requireHealthy(cluster, await checkConditions(cluster));
   let containers: readonly ObservedContainer[] = (await takeSnapshot(cluster)).containers;
@@ -93,43 +97,57 @@ export async function runMix(
       if (done === null) continue;
       if (removesMember) lastMemberFault = done;
       injected.push(done.did);
-      report(withContainerLabels(done.did, hostnames));
+      onFault(withContainerLabels(done.did, hostnames));
       // These promises are awaited only at the end, so turn a rejection into a message now.
       recoveries.push(awaitRecovery(done).catch((error: unknown) => [`${done.did}: ${errorMessageOf(error)}`]));
       await delay(random() * maxPauseMs);
       containers = await refreshContainers(cluster, containers);
     }
-    const lastMs = performance.now();
-    const failed = (await Promise.all(recoveries)).flat();
-    let last: readonly string[] = [];
-    const isRepaired = await waitUntil(
-      async () => {
-        last = await checkConditions(cluster).then(failuresOf, (error: unknown) => [String(error)]);
-        return last.length === 0;
-      },
-      repairTimeoutMs,
-      pollIntervalMs,
-    );
-    const repairedMs = Math.round(performance.now() - lastMs);
-    containers = await refreshContainers(cluster, containers);
-    failed.push(...(await awaitSuccesses(workloads, 'after the last fault', successTimeoutMs)));
-    const results = await Promise.all(workloads.map((workload) => workload.stop(containers)));
-    const violations = [...failed, ...(isRepaired ? [] : last), ...results.flatMap((result) => result.violations)];
-    return {
-      faults: injected,
-      refused,
-      used: results.map(({ did }) => did),
-      serviceGapMs: Math.round(watch.stop().gapMs),
-      repairedMs,
-      ok: violations.length === 0,
-      failed: violations,
-    };
+    const { used, repairedMs, failed } = await awaitOutcome({
+      recoveries,
+      workloads,
+      check: () => checkConditions(cluster).then(failuresOf, (error: unknown) => [String(error)]),
+      refresh: async () => (containers = await refreshContainers(cluster, containers)),
+      onProgress,
+    });
+    return { faults: injected, refused, used, serviceGapMs: Math.round(watch.stop().gapMs), repairedMs, ok: failed.length === 0, failed };
   } catch (error) {
     // Stop the workloads: their loops would keep this process alive, and their data would be left behind.
     await Promise.allSettled(workloads.map((workload) => workload.stop(containers)));
     watch.stop();
     throw error;
   }
+}
+
+interface Aftermath extends Pick<MixReporter, 'onProgress'> {
+  /** The violations of each fault, once it is undone. */
+  readonly recoveries: readonly Promise<readonly string[]>[];
+  readonly workloads: readonly Workload[];
+  /** Returns the failures of C1–C9. */
+  readonly check: () => Promise<readonly string[]>;
+  /** Lists the containers again, also for the workloads. */
+  readonly refresh: () => Promise<readonly ObservedContainer[]>;
+}
+
+/** Waits for the repair after the last fault, then stops the workloads and checks their data. */
+export async function awaitOutcome(aftermath: Aftermath): Promise<Pick<MixResult, 'used' | 'repairedMs' | 'failed'>> {
+  const { recoveries, workloads, check, refresh, onProgress } = aftermath;
+  const lastMs = performance.now();
+  onProgress('waiting for the recovery from the last faults');
+  const failed = (await Promise.all(recoveries)).flat();
+  onProgress(`waiting up to ${repairTimeoutMs / 1_000} s for C1 to C9 to pass`);
+  let last: readonly string[] = [];
+  const isRepaired = await waitUntil(async () => (last = await check()).length === 0, repairTimeoutMs, pollIntervalMs);
+  const repairedMs = Math.round(performance.now() - lastMs);
+  onProgress("checking the workloads' data");
+  const containers = await refresh();
+  failed.push(...(await awaitSuccesses(workloads, 'after the last fault', successTimeoutMs)));
+  const results = await Promise.all(workloads.map((workload) => workload.stop(containers)));
+  return {
+    used: results.map(({ did }) => did),
+    repairedMs,
+    failed: [...failed, ...(isRepaired ? [] : last), ...results.flatMap((result) => result.violations)],
+  };
 }
 
 /**

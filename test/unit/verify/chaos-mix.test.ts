@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { faults, type FaultContext, type InjectedFault } from '../../../src/verify/chaos/faults.ts';
-import { awaitLoss, canLoseLeadersAgent } from '../../../src/verify/chaos/mix.ts';
+import { awaitLoss, awaitOutcome, canLoseLeadersAgent } from '../../../src/verify/chaos/mix.ts';
 
 /** Healthy voters on these agents. The first is the leader. */
 function votersOn(...agents: string[]): FaultContext {
@@ -26,6 +26,21 @@ test('chaos mix takes no further member until the last one is really lost', asyn
   const fault = { hasTakenEffect: async () => ++polls.effect === 3, successor: { isDone: async () => ++polls.successor === 2 } };
   await awaitLoss(fault as unknown as InjectedFault);
   assert.deepEqual(polls, { effect: 3, successor: 2 });
+});
+
+test('chaos mix announces each wait after its last fault', async () => {
+  const log: string[] = [];
+  let successes = 0;
+  const stop = async () => (log.push('stop'), { did: 'saves', violations: ['a save is lost'] });
+  const outcome = await awaitOutcome({
+    recoveries: [Promise.resolve(['no new leader'])],
+    workloads: [{ operation: 'save', successes: () => ++successes, stop }],
+    check: async () => (log.push('check'), []),
+    refresh: async () => [],
+    onProgress: (message) => void log.push(message),
+  });
+  assert.match(log.join('\n'), /^waiting .*\nwaiting .*\ncheck\nchecking .*\nstop$/);
+  assert.partialDeepStrictEqual(outcome, { used: ['saves'], failed: ['no new leader', 'a save is lost'] });
 });
 
 /** Injects a fault while the daemon reports these framework ids in turn; `undefined` is no response. Returns the violations. */

@@ -1,7 +1,7 @@
 import { constants } from 'node:os';
 import { signalAll } from '../host/processes.ts';
 
-/** Tracks the processes that were sent SIGSTOP, and resumes them on `thaw`, SIGHUP, SIGINT or SIGTERM. */
+/** Tracks the processes that were sent SIGSTOP, and resumes them on `thaw`, at exit, or on SIGHUP, SIGINT or SIGTERM. */
 export class Frozen {
   readonly #pids = new Set<number>();
   #isWatched = false;
@@ -12,11 +12,9 @@ export class Frozen {
     this.#pids.add(pid);
     if (this.#isWatched) return;
     this.#isWatched = true;
+    process.once('exit', () => this.thaw());
     for (const interruption of ['SIGHUP', 'SIGINT', 'SIGTERM'] as const)
-      process.once(interruption, () => {
-        this.thaw();
-        process.exit(128 + constants.signals[interruption]);
-      });
+      process.once(interruption, () => process.exit(128 + constants.signals[interruption]));
   }
 
   thaw(): void {

@@ -1,7 +1,7 @@
 /** Injects faults into a local cluster. A lock admits one run at a time, because two would mistake each other's faults for their own. */
 import type { FaultName } from '../../../domain/fault-names.ts';
 import type { ChaosCluster } from '../../../verify/chaos/cluster.ts';
-import { runMix } from '../../../verify/chaos/mix.ts';
+import { runMix, type MixReporter } from '../../../verify/chaos/mix.ts';
 import { runRound, type Round, type LastCheck } from '../../../verify/chaos/round.ts';
 import { withLock } from '../../../util/lock.ts';
 import { withChaosCluster } from './cluster.ts';
@@ -28,8 +28,8 @@ export function withFaultLock<T>(name: string, work: (cluster: ChaosCluster) => 
   return withLock(`the faults of ${name}`, 0, () => withChaosCluster(name, work));
 }
 
-export const injectMix = ({ cluster, count, seed }: ChaosRun, onFault: (description: string) => void): ReturnType<typeof runMix> =>
-  withFaultLock(cluster, (opened) => runMix(opened, count, generator(seed), onFault));
+export const injectMix = ({ cluster, count, seed }: ChaosRun, reporter: MixReporter): ReturnType<typeof runMix> =>
+  withFaultLock(cluster, (opened) => runMix(opened, count, generator(seed), reporter));
 
 const moveTimeoutMs = 90_000;
 
