@@ -1,3 +1,4 @@
+import { containerLabel } from '../../domain/containers/container-labels.ts';
 import { isOperational } from '../../domain/monitoring/status.ts';
 import type { Options } from '../../config/options.ts';
 import { findCluster } from '../../targets/find-target.ts';
@@ -16,13 +17,15 @@ export async function drain(options: Options, output: Output, [agent = '']: read
   await cluster.api.order({ type: 'agent.drain', hostname: agent, ...kernelWaitOf(options) });
   const undo = `\`./regent undrain ${agent}\``;
   exitOnInterrupt(output.err, `The drain of ${agent} continues; ${undo} cancels it.`);
-  let shown: readonly string[] = [];
+  // By task id, because a container's hostname changes as it leaves.
+  const shown = new Set<string>();
   const until = untilMoved(cluster.api, timeoutMs, output);
   await until((status) => {
     const left = status.containers.filter((container) => container.agent === agent && container.state !== 'wanted');
-    const lines = left.map(({ name, taskId }) => `  ${name ?? taskId} is still on ${agent}\n`);
-    if (!output.quiet) for (const line of lines) if (!shown.includes(line)) output.err(line);
-    shown = lines;
+    for (const { name, taskId } of left) {
+      if (!output.quiet && !shown.has(taskId)) output.err(`  ${containerLabel(taskId, name)} is still on ${agent}\n`);
+      shown.add(taskId);
+    }
     return left.length === 0 && isOperational(status);
   });
   const tookMs = Math.round(performance.now() - startedMs);

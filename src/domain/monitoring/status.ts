@@ -108,6 +108,9 @@ interface Occurrences {
 /** Whether Regent has nothing left to repair. Commands wait for this, because only users can free etcd's quota. */
 export const isOperational = (status: ClusterStatus): boolean => status.whole || status.isOnlyEtcdFull === true;
 
+/** The first sentence of an entry of `waitingFor`. The rest is advice, which matters only if the wait persists. */
+export const withoutAdvice = (wait: string): string => wait.split(/\. (?=[A-Z])/)[0] ?? wait;
+
 /** Whether a container is a follower in service, and not one that is unreachable, being adopted or being evicted. */
 export const isActiveFollower = ({ etcdMember, state }: Pick<ContainerStatus, 'etcdMember' | 'state'>): boolean =>
   etcdMember === 'follower' && state.startsWith('alive.member');

@@ -1,10 +1,13 @@
 /** Reports what an operation waits for, so that a command never stalls silently. */
+import { hostnamesByTask, withContainerLabels } from '../../domain/containers/container-labels.ts';
 import type { EventCode } from '../../domain/events/catalog.ts';
-import type { ClusterStatus } from '../../domain/monitoring/status.ts';
+import { withoutAdvice, type ClusterStatus } from '../../domain/monitoring/status.ts';
 import { warn, type Output } from '../../util/output.ts';
 
 /** Shorter waits are part of every replacement. */
 export const stallMs = 4_000;
+/** A healthy replacement waits less than this, and needs no operator. */
+const adviceMs = 30_000;
 
 /** A failed transfer leaves the cluster healthy, so no wait shows it. */
 const setbacks: readonly EventCode[] = ['leader.transfer_failed', 'container.abandoned'];
@@ -14,13 +17,14 @@ export function stallReporter(output: Output): (status: ClusterStatus) => void {
   const printed = new Set<string>();
   let waits = new Map<string, number>();
   let startedMs: number | undefined;
-  return ({ waitingFor, decisions }) => {
+  return ({ waitingFor, decisions, containers }) => {
     const nowMs = performance.now();
     waits = new Map(waitingFor.map((wait) => [wait, waits.get(wait) ?? nowMs]));
     for (const [wait, sinceMs] of waits) {
-      if (nowMs - sinceMs < stallMs || printed.has(wait) || output.quiet) continue;
-      printed.add(wait);
-      output.err(`  ${wait}\n`);
+      const text = nowMs - sinceMs < adviceMs ? withoutAdvice(wait) : wait;
+      if (nowMs - sinceMs < stallMs || printed.has(text) || output.quiet) continue;
+      printed.add(text);
+      output.err(`  ${withContainerLabels(text, hostnamesByTask(containers))}\n`);
     }
     // Event times are on the daemon's clock.
     startedMs ??= decisions.at(-1)?.atMs ?? 0;

@@ -1,7 +1,7 @@
 /** Waits until the daemon of a started cluster reports it as healthy. */
 import { RegentError } from '../../../domain/errors.ts';
 import { hint } from '../../../domain/hint.ts';
-import { isOperational, type ClusterStatus } from '../../../domain/monitoring/status.ts';
+import { isOperational, withoutAdvice, type ClusterStatus } from '../../../domain/monitoring/status.ts';
 import type { Progress } from '../../../util/output.ts';
 import { readStatus } from '../access/api.ts';
 import { socketPath } from '../access/cluster-files.ts';
@@ -21,8 +21,7 @@ export async function awaitHealthy(cluster: LocalCluster, progress: Progress): P
   const probe = async (): Promise<ClusterStatus | null> => {
     const status = await readStatus(socketPath(cluster.name), statusTimeoutMs);
     const sentence = status?.waitingFor.at(0);
-    // Show only the first sentence. The rest is advice, which matters only if the wait persists.
-    if (sentence !== undefined) progress.detail(sentence.split(/\. (?=[A-Z])/)[0] ?? sentence);
+    if (sentence !== undefined) progress.detail(withoutAdvice(sentence));
     return status;
   };
   const last = await pollStartup(cluster, probe, (status) => status !== null && isOperational(status), healthyTimeoutMs, statusIntervalMs);
