@@ -1,7 +1,7 @@
 /** Interprets the claims of an OpenID Connect provider, including those that are specific to Google, Entra ID and Keycloak. */
 import { allowedRole, listedGroups } from './allow-list.ts';
 import type { SsoProfile } from './changes.ts';
-import { canonicalName, type OidcClient } from './state.ts';
+import { canonicalName, defaultGroupsClaim, type OidcClient } from './state.ts';
 
 /** The content of an ID token, or a response of the userinfo endpoint. */
 export type Claims = Readonly<Record<string, unknown>>;
@@ -25,7 +25,7 @@ const isVerified = (claims: Claims): boolean =>
 const nameOf = (value: unknown): string | null => (typeof value === 'string' ? canonicalName(value) : null);
 
 /** Reads the groups claim. A name with dots is a path, such as `realm_access.roles`, unless a claim has exactly that name. */
-function groupsIn(claims: Claims, { groupsClaim = 'groups' }: OidcClient): unknown {
+function groupsIn(claims: Claims, { groupsClaim = defaultGroupsClaim }: OidcClient): unknown {
   return claims[groupsClaim] ?? groupsClaim.split('.').reduce<unknown>((value, key) => (value as Claims | undefined)?.[key], claims);
 }
 
@@ -61,7 +61,7 @@ export function userinfoNeed(oidc: OidcClient, idToken: Claims): 'none' | 'optio
 /** Describes the claims for the log. Only those that decide about access have their values shown, because any other could hold a token. */
 export function describeClaims(oidc: OidcClient, sources: readonly Claims[]): string {
   const { email, email_verified, xms_edov, hd, preferred_username, ...rest }: Claims = Object.assign({}, ...sources.toReversed());
-  const { groupsClaim = 'groups' } = oidc;
+  const { groupsClaim = defaultGroupsClaim } = oidc;
   const valid = (name: unknown): unknown => (name === undefined || nameOf(name) !== null ? name : '(not a valid name)');
   const names = { email: valid(email), preferred_username: valid(preferred_username) };
   const shown = { ...names, email_verified, xms_edov, hd, [groupsClaim]: groupsIn(rest, oidc) ?? null };

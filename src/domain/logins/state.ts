@@ -94,6 +94,8 @@ export interface Identity {
   readonly via: 'session' | 'token';
 }
 
+export const defaultGroupsClaim = 'groups';
+
 export const noLogins: Logins = { format: 1, config: null, accounts: [], removed: [] };
 
 /**

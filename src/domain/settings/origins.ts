@@ -1,4 +1,7 @@
 /** Lists a cluster's effective settings, and where each value comes from. */
+import { defaultMinFreeMib } from '../containers/disk-guard.ts';
+import { etcdLimits } from '../etcd/etcd-limits.ts';
+import { defaultGroupsClaim } from '../logins/state.ts';
 import type { ClusterStatus } from '../monitoring/status.ts';
 import { shownValue, valuesOf, type SettingValues } from './effective.ts';
 import { settingSpecs, type Settings, type SettingSpec } from './table.ts';
@@ -39,14 +42,31 @@ export function changedAtRunTime({ size, applied }: Pick<ClusterStatus, 'size' |
   };
 }
 
+/** The defaults that apply where a setting is used. They are not in the settings table, so no configuration stores them. */
+function defaultsInUse(values: SettingValues): SettingValues {
+  const { mem, 'network-policy': networkPolicy = 'write' } = values;
+  return {
+    ...containerDefaults,
+    ...valuesOf({
+      logins: false,
+      oidcAllowUnverified: false,
+      oidcGroupsClaim: defaultGroupsClaim,
+      minFreeDisk: defaultMinFreeMib,
+      collectAddresses: networkPolicy === 'write',
+      etcdQuota: mem === undefined ? undefined : etcdLimits(Number(mem)).quotaMib,
+    }),
+  };
+}
+
 /** @param status `null` if no daemon responds */
 export function listSettings(
   { applies, given, defaults, running }: ConfiguredSettings,
   status: Pick<ClusterStatus, 'size' | 'applied'> | null,
 ): readonly EffectiveSetting[] {
   const live = status === null ? {} : valuesOf(changedAtRunTime(status));
+  const inUse = defaultsInUse({ ...defaults, ...given, ...running, ...live });
   return settingSpecs.filter(applies).map(({ flag, fallback, effect, read }) => {
-    const standard = defaults[flag] ?? fallback?.toString() ?? containerDefaults[flag];
+    const standard = defaults[flag] ?? fallback?.toString() ?? inUse[flag];
     const configured = running[flag] ?? given[flag] ?? standard;
     const value = live[flag] ?? configured;
     const isApplied = flag in live && configured !== undefined && String(read(configured)) !== value;

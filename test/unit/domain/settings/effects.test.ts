@@ -74,6 +74,24 @@ test('each effective setting has its origin, and no password', () => {
   });
 });
 
+test('a setting that has a default only where it is used shows that default', () => {
+  const listed = (given: Record<string, string>, status: Parameters<typeof listSettings>[1] = null): Record<string, string> => {
+    const settings = listSettings({ applies: () => true, given, defaults: { mem: '900' }, running: {} }, status);
+    return Object.fromEntries(settings.map(({ key, origin, value }) => [key, `${origin} ${value}`]));
+  };
+  assert.partialDeepStrictEqual(listed({}), {
+    logins: 'default false',
+    'oidc-allow-unverified': 'default false',
+    'oidc-groups-claim': 'default groups',
+    'etcd-quota': 'default 112',
+    'min-free-disk': 'default 1024',
+    'collect-addresses': 'default true',
+  });
+  const given = { 'etcd-quota': '64', 'network-policy': 'check' };
+  assert.partialDeepStrictEqual(listed(given), { 'etcd-quota': 'set 64', 'collect-addresses': 'default false' });
+  assert.equal(listed({}, { size: 3, applied: { image: 'a', cpus: 1, memMib: 1600, logLevel: 'info' } })['etcd-quota'], 'default 200');
+});
+
 test('no default of 0.6.0 has changed, because its clusters and backups, and all servers, do not store them', () => {
   const released = `keep-outputs=on versions-size=1024 timezone=UTC
     name=regent nodes=3 agents=3 cpus=0.5 notebook=full listen=127.0.0.1:8888 base-url=/ tls=false insecure=false
