@@ -24,10 +24,13 @@ export interface Incident {
   readonly recordingBytes: number;
 }
 
-export const takeoverCause = 'the active daemon stopped, and another one took over';
+const daemonStopped = 'the active daemon stopped';
 
-/** The cause of an incident with a gap, for people. */
-export const withTakeover = (cause: string): string => (cause === takeoverCause ? cause : `the active daemon stopped; ${cause}`);
+/** The next daemon cannot tell why its predecessor stopped. */
+export const takeoverCause = `${daemonStopped}, in a planned restart or a failure`;
+
+/** The cause of an incident with a gap, for people. Earlier releases stored another text for `takeoverCause`. */
+export const withTakeover = (cause: string): string => (cause.startsWith(daemonStopped) ? cause : `${daemonStopped}; ${cause}`);
 
 export const incidentLimits = {
   count: 50,

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { printHistory } from '../../../src/cli/commands/history.ts';
 import type { Failover } from '../../../src/domain/monitoring/failovers.ts';
+import { takeoverCause, withTakeover } from '../../../src/domain/monitoring/incidents.ts';
 import type { Cluster } from '../../../src/targets/target.ts';
 
 const failover: Failover = {
@@ -26,4 +27,10 @@ async function printed(json: boolean): Promise<string> {
 test("history prints the inspector's labels, and its JSON keeps the task ids", async () => {
   assert.match(await printed(false), /lab-0 \(s0-i1\) on agent1 +lab-0 \(s2-i3\) +250 ms +lab-0 \(s0-i1\) is lost: .* 7c9e6679 exited/);
   assert.partialDeepStrictEqual(JSON.parse(await printed(true)), { failovers: [failover] });
+});
+
+test('the cause of a takeover does not rule out a planned restart, and a stored cause of 0.6.0 is not repeated', () => {
+  assert.match(takeoverCause, /planned restart/);
+  for (const cause of [takeoverCause, 'the active daemon stopped, and another one took over']) assert.equal(withTakeover(cause), cause);
+  assert.equal(withTakeover('lab-0 is lost'), 'the active daemon stopped; lab-0 is lost');
 });
