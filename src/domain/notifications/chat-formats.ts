@@ -9,7 +9,8 @@ const discordCharacters = 2_000;
 /** Far below Google's 32,000 bytes in any script. */
 const googleCharacters = 4_000;
 /** Teams allows about 28 KB, including what it adds to the card. */
-const teamsBytes = 20_000;
+const cardBytes = 20_000;
+const workflowBytes = 28_000;
 
 export function formatOf({ hostname, pathname }: URL): WebhookFormat {
   const isIn = (...domains: readonly string[]): boolean => domains.some((domain) => `.${hostname}`.endsWith(`.${domain}`));
@@ -52,10 +53,18 @@ function cardOf({ cluster, events }: Letter): object {
   return { type: 'message', attachments: [{ contentType: 'application/vnd.microsoft.card.adaptive', contentUrl: null, content }] };
 }
 
+const bytesOf = (body: object): number => new TextEncoder().encode(JSON.stringify(body)).length;
+
+/** Shortens only what people read. A workflow that processes the events gets them in full. */
+function workflowBodyOf(letter: Letter): object {
+  const render = (shown: Letter): object => ({ ...webhookBodyOf(shown), events: letter.events, ...cardOf(shown) });
+  return fitted(letter, render, (body) => bytesOf(body) <= workflowBytes);
+}
+
 export const bodies: Readonly<Record<WebhookFormat, (letter: Letter) => object>> = {
   json: webhookBodyOf,
-  teams: (letter) => fitted(letter, cardOf, (card) => new TextEncoder().encode(JSON.stringify(card)).length <= teamsBytes),
-  workflow: (letter) => ({ ...bodies.json(letter), ...bodies.teams(letter) }),
+  teams: (letter) => fitted(letter, cardOf, (card) => bytesOf(card) <= cardBytes),
+  workflow: workflowBodyOf,
   'google-chat': (letter) => ({ text: textWithin(letter, googleCharacters) }),
   discord: (letter) => ({ content: textWithin(letter, discordCharacters), allowed_mentions: { parse: [] } }),
 };

@@ -46,6 +46,14 @@ test('the largest message fits each service, and still names every job', () => {
   }
 });
 
+test("a workflow's whole body fits Teams, and its events stay complete", () => {
+  const events = Array.from({ length: 10 }, (_, k) => ({ ...event, title: `Job "销售${k}" failed`, detail: '错'.repeat(300) }));
+  const body = bodies.workflow({ ...letter, events });
+  assert.ok(Buffer.byteLength(JSON.stringify(body)) <= 28_000);
+  assert.partialDeepStrictEqual(body, { events });
+  assert.match(JSON.stringify(body), /"TextRun","text":"错{50}/);
+});
+
 test('mail greets with a fully qualified name', () => {
   assert.equal(greetingOf('lab.example.com', 'a@example.org'), 'lab.example.com');
   for (const hostname of ['lab', '', 'localhost.localdomain', 'lab.local', '10.0.0.1', 'a_b.example.com'])
