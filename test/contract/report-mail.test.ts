@@ -19,13 +19,13 @@ const html = '<p>报告</p>'.repeat(10_000);
 const base64 = Buffer.from(html).toString('base64');
 const rejection = Object.assign(new Error('no'), { responseCode: 550 });
 
-async function start(unsentTo: readonly string[], options: SMTPServerOptions = {}) {
+async function start(unsentTo: readonly string[], options: SMTPServerOptions = {}, warnings: readonly string[] = []) {
   const smtp = await startMailServer(options);
   const { recipientOf } = await parseNotifyConfig(stringify({ mail: { ...smtp.config, 'report-domains': 'Example.org' } }));
   const job = released[0] as Job;
   const scheduler = {
     isAvailable: true,
-    lastLedger: new Ledger({ head: 1, renames: [] }, [{ ...job, runs: job.runs.map((run) => ({ ...run, unsentTo })) }]),
+    lastLedger: new Ledger({ head: 1, renames: [] }, [{ ...job, runs: job.runs.map((run) => ({ ...run, unsentTo, warnings })) }]),
     async submit(request: JobRequest): Promise<Ledger> {
       assert.ok(this.isAvailable);
       return (this.lastLedger = new Ledger(this.lastLedger.state, applyRequest(this.lastLedger.jobs, request, 0)));
@@ -76,6 +76,19 @@ test('an unlisted domain and an unknown mailbox are given up with a warning, and
   assert.deepEqual(await scene.work(), ['notify.failed', 'notify.failed', 'notify.sent', 'notify.dropped', 'notify.dropped']);
   assert.equal(scene.smtp.mails.length, 1);
   assert.match(scene.run()?.warnings?.join() ?? '', /to a@sub.* only to example.org.* to gone@.*550/);
+});
+
+test('a mail says that its run has a warning, but not its text, and not that another recipient was given up', async () => {
+  using warned = await start(['ana@example.org'], {}, ['a thread failed in cell 2: KeyError: account-4711']);
+  await warned.work();
+  const { subject = '', text = '' } = warned.smtp.mails[0] ?? assert.fail();
+  assert.match(subject, /, with a warning$/);
+  assert.match(text, /may be incomplete[^]*Open the attachment/);
+  assert.doesNotMatch(subject + text, /account-4711/);
+
+  using clean = await start(['ana@example.org'], {}, ['the report was not mailed to gone@example.org: 550']);
+  await clean.work();
+  assert.doesNotMatch(clean.smtp.mails[0]?.text ?? assert.fail(), /warning/);
 });
 
 test('a server that rejects the attachment, or keeps deferring it, gets the link', async () => {

@@ -28,6 +28,10 @@ interface ReportMailer {
 const attachmentTimeoutMs = 120_000;
 /** Bounds the work of a step and the size of the outbox. Further recipients get their turn as these are served. */
 const maxRecipients = 200;
+/** Starts the only warning that says nothing about the report's content. */
+const notMailed = 'the report was not mailed to';
+/** A warning's own text stays out of the mail, because it can quote code and parameters. */
+const caution = 'The run had a problem, so this report may be incomplete. The linked page shows the warning.';
 
 const localTimeOf = ({ timezone }: Job, { dueMs }: JobRun): string =>
   formatInstant(dueMs + periodAt(timezone, dueMs).offsetMs)
@@ -36,8 +40,9 @@ const localTimeOf = ({ timezone }: Job, { dueMs }: JobRun): string =>
 
 function deliveryOf(job: Job, run: JobRun, to: string): Delivery {
   const { number, key, endedMs } = run;
-  const title = `Report "${job.name}" for ${localTimeOf(job, run)} (${job.timezone})`;
-  const notices = [{ code: 'job.report', title, path: `${reportPathOf(job)}/${number}` }];
+  const hasWarning = run.warnings?.some((text) => !text.startsWith(notMailed)) ?? false;
+  const title = `Report "${job.name}" for ${localTimeOf(job, run)} (${job.timezone})${hasWarning ? ', with a warning' : ''}`;
+  const notices = [{ code: 'job.report', title, ...(hasWarning && { detail: caution }), path: `${reportPathOf(job)}/${number}` }];
   const id = createHash('sha256').update(`${key} ${to}`).digest('hex').slice(0, 32);
   return {
     destination: `report to ${to}`,
@@ -87,7 +92,7 @@ export function createReportMailer({ scheduler, readReport }: MailedJobs, send: 
       if (failure?.isAddressRejected === true) failure = { ...failure, isRejected: true };
       if (failure === null) unrecorded.add(letter.id);
       else if (!isLast || failure.isRejected !== true) return failure;
-      const warning = failure && lineOf(`the report was not mailed to ${report.to}: ${failure.reason}`);
+      const warning = failure && lineOf(`${notMailed} ${report.to}: ${failure.reason}`);
       await scheduler.submit({ kind: 'mailed', id: randomUUID(), ...report, warning });
       unrecorded.delete(letter.id);
       return failure;
