@@ -382,6 +382,13 @@ threading.Thread(target=lambda: {}["a"]).start()"""
 
 
 @pytest.mark.slow
+def test_a_background_script_is_awaited_and_gives_a_warning_if_it_never_ends(run, root, short_wait):
+    outcome = run("%%bash --bg\nsleep 999", "%%bash --bg\nsleep 1; printf all > out.csv", failsOnErrorOutput=True)
+    assert outcome["warnings"] == ["background work was killed, because it had not ended 2 s after the last cell: a script with --bg"]
+    assert (outcome["status"], (root / "a/out.csv").read_text()) == ("succeeded", "all")
+
+
+@pytest.mark.slow
 def test_the_notebooks_endless_tasks_and_programs_give_warnings_but_those_of_packages_do_not(run, root, short_wait):
     start = "import asyncio, subprocess; task = asyncio.create_task(asyncio.{}); subprocess.Popen({})\n"
     (root / "a/site-packages").mkdir()

@@ -114,6 +114,12 @@ def _running_programs() -> list[str]:
     return names
 
 
+def _running_scripts() -> list[str]:
+    """IPython starts the program of `%%bash --bg` in a thread of its own, where `watch_starts` cannot attribute it to the notebook."""
+    magics = sys.modules["IPython"].get_ipython().magics_manager.registry.get("ScriptMagics")
+    return ["a script with --bg" for script in getattr(magics, "bg_processes", []) if script.returncode is None]
+
+
 def _running_coroutines() -> list[Any]:
     return [task for task in _coroutines if task.get_loop().is_running()]
 
@@ -148,7 +154,7 @@ def _busy_names() -> list[str]:
     children = multiprocessing.active_children()
     names += [each.name for each in children if not each.daemon and each.pid not in workers and "Manager-" not in each.name]
     coroutines = [f"the asyncio task {getattr(task.get_coro(), '__name__', task.get_name())}" for task in _running_coroutines()]
-    return names + _running_programs() + coroutines
+    return names + _running_programs() + _running_scripts() + coroutines
 
 
 def wait(deadline: float, limit_s: float, limits_pools: bool) -> str:
