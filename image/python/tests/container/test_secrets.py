@@ -2,6 +2,7 @@ import asyncio
 import base64
 import html
 import json
+import re
 import threading
 from urllib.parse import quote_plus
 
@@ -165,6 +166,8 @@ ODBC = "Server=db.example.org;Database=sales_2026;Pwd={purple monkey dishwasher}
         (ODBC, "monkey dishwasher"),
         (VALUE, html.escape(VALUE[2:-2])),
         ("这是一个很长很长的数据库密码", json.dumps("很长很长的数据库密码")[1:-1]),
+        ("P@ssw0rd-Walnut-77", re.escape("ssw0rd-Walnut-77")),
+        ("P@ssw0rd-Walnut-77", repr(re.escape("ssw0rd-Walnut-77"))[1:-1]),
         ("hunter22", b"hunter22".hex()),
         ("P@ssw0rd-Walnut-77", b"ssw0rd-Wal".hex()),
         ("P@ssw0rd-Walnut-77", base64.b64encode(b"ssw0rd-Walnu").decode()),

@@ -108,11 +108,12 @@ def _windows(texts: set[str], length: int) -> set[str]:
 
 
 def _escaped(texts: set[str]) -> set[str]:
-    """Escapes each text up to twice, as for a repr inside HTML."""
+    """Escapes each text up to twice, as for a repr inside HTML. A regular expression counts only as it is printed, or as a repr."""
     texts = {text for text in texts if len(text) >= MIN_LENGTH}
+    patterns = {form for pattern in map(re.escape, texts) for form in (pattern, repr(pattern)[1:-1])}
     for _ in range(2):
         texts = {escape(text) for text in texts for escape in ESCAPES}
-    return texts
+    return texts | patterns
 
 
 def _encoded(text: str) -> set[str]:
