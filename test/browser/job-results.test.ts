@@ -77,6 +77,7 @@ test('a report has its chart, its Chinese labels and its wide table, and keeps t
     code('warnings.warn("old"); alt.Chart(pd.DataFrame({"a": [1, 3], "b": ["x", "y"]})).mark_bar().encode(x="a", y="b")'),
     code(capture(/```python\n([^]+?)```/, recipe)),
     code(`import ipywidgets; open("note.txt", "w").write("kept " + "note"); ipywidgets.HTML('<a href="note.txt">Note</a>')`),
+    code(`%%html\n<svg height="30"><a xlink:href="/files/销售.csv"><text y="20">Drawn link</text></a></svg>`),
     code('pd.DataFrame({f"Region_{k}": [k] for k in range(16)})'),
     code(`from concurrent.futures import ThreadPoolExecutor
 ThreadPoolExecutor().submit(lambda: time.sleep(4) or pd.Series([7]).to_csv("销售.csv"));`),
@@ -97,6 +98,10 @@ ThreadPoolExecutor().submit(lambda: time.sleep(4) or pd.Series([7]).to_csv("销�
   const downloaded = page.waitForEvent('popup').then((tab) => tab.waitForEvent('download'));
   const [download] = await Promise.all([Promise.any([downloaded, page.waitForEvent('download')]), page.getByText('All figures').click()]);
   assert.deepEqual([download.suggestedFilename(), readFileSync(await download.path(), 'utf8')], ['销售.csv', ',0\n0,7\n']);
+  assert.equal(
+    await page.locator('main svg a', { hasText: 'Drawn link' }).getAttribute('xlink:href'),
+    `/reports/job/${run.number}?file=/files/销售.csv`,
+  );
   const [note] = await Promise.all([page.waitForEvent('popup'), page.getByRole('link', { name: 'Note', exact: true }).click()]);
   await note.getByText('kept note').waitFor();
   assert.equal(page.url(), `${base}reports/job`);

@@ -1,10 +1,14 @@
 """What the conversion puts into a report."""
 
+import re
+from base64 import b64decode
+
 import pytest
 from bs4 import BeautifulSoup
 from nbformat import v4
 
-from regent_jupyter.reports import convert, readers
+from regent_jupyter.jobs import files
+from regent_jupyter.reports import convert, links, readers
 
 
 def report(root, *cells):
@@ -60,9 +64,41 @@ def test_there_is_no_copy_for_readers_if_an_output_has_turned_the_marks_into_tex
         "![](图.png#left)",
         "![](/files/图.png)",
         "<video poster=图.png src=none.mp4></video>",
+        "<object data=/files/图.png></object>",
     ],
 )
 def test_an_image_in_markdown_is_embedded(root, source):
     (root / "图.png").write_text("image!")
     html = report(root, v4.new_markdown_cell(source, attachments={"a b.png": {"image/png": "aW1hZ2Uh"}}))
     assert html.count('="data:image/png;base64,aW1hZ2Uh') == 1
+
+
+def test_an_embedded_text_file_is_masked_and_its_original_is_unchanged(root, monkeypatch):
+    monkeypatch.setenv("REGENT_SECRET_NAMES", "KEY")
+    monkeypatch.setenv("KEY", "x7Kq9ZpL2mVw")
+    names = ("map.html", "log.txt", "plot.svg", "plot.png")
+    for name in names:
+        (root / name).write_bytes(b"\xe9 key=x7Kq9ZpL2mVw")
+    html = report(root, v4.new_markdown_cell("".join(f'<iframe src="{name}"></iframe>' for name in names)))
+    assert 'srcdoc="\ufffd key=***"' in html
+    embedded = [b64decode(data) for data in re.findall(r'<iframe src="data:[^,]*,([^"]*)', html)]
+    assert embedded == [b"\xe9 key=***", b"\xe9 key=***", b"\xe9 key=x7Kq9ZpL2mVw"]
+    assert {(root / name).read_bytes() for name in names} == {b"\xe9 key=x7Kq9ZpL2mVw"}
+
+
+@pytest.mark.parametrize(
+    ("markup", "name"),
+    [
+        ("""<a href='27" screens.csv'>a</a>""", '27" screens.csv'),
+        ("""<a href="ana's.csv">a</a>""", "ana's.csv"),
+        ('<map><area href="/files/a.csv"></map>', "a.csv"),
+        ('<svg><a xlink:href="a.csv"><text>a</text></a></svg>', "a.csv"),
+    ],
+)
+def test_any_kind_of_link_leads_to_a_kept_file(root, markup, name):
+    (files.FOLDER / "runs").mkdir(parents=True)
+    (root / name).write_text("whole")
+    html = report(root, v4.new_code_cell("", outputs=[v4.new_output("display_data", {"text/html": markup})]))
+    assert links.keep_files(html, root, "k") == {}
+    assert [path.read_text() for path in files.kept_folder("k").iterdir()] == ["whole"]
+    assert "https://example.org/reports/a/1?file=" in readers.without_code(html, "https://example.org/reports/a/1")

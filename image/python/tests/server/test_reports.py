@@ -99,6 +99,13 @@ async def test_the_reports_of_a_0_6_0_cluster_are_served_whole(get, jp_root_dir,
         assert (await get(url)).body.endswith(content)
 
 
+async def test_a_link_that_a_script_has_made_does_not_lead_to_the_current_file(get, commit, jp_root_dir):
+    commit("succeeded")
+    links.keep_files("<script>addLink('a.csv')</script>", jp_root_dir, "k1")
+    response = await get("reports/销售/1", file="a.csv")
+    assert (response.code, b"File not kept" in response.body) == (404, True)
+
+
 async def test_a_run_keeps_the_linked_files_that_viewers_may_read_until_it_expires(get, commit, jp_root_dir, tmp_path, monkeypatch):
     commit("succeeded", "failed")
     monkeypatch.setattr(links, "notebook_root", lambda: jp_root_dir)

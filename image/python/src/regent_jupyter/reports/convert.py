@@ -18,6 +18,7 @@ from nbconvert.exporters.html import HTMLExporter
 from nbformat import NotebookNode, v4
 from traitlets.config import Config
 
+from regent_jupyter.container.secrets import BINARY_TYPES, Masker
 from regent_jupyter.jobs.files import REPORT_START
 
 from . import TEMPLATES
@@ -26,8 +27,8 @@ from .outputs import BOKEH_LOADER, WIDGET_VIEW, Scripts, data_url
 
 MAX_EMBEDDED_BYTES = 32 << 20
 # nbconvert normalizes the quotes of attributes.
-MEDIA_TAG = re.compile(r"<(?:img|iframe|audio|video|source|embed)\b[^<>]*>")
-SOURCE = re.compile(r'( src| poster)="(?!data:)([^"#]+)')
+MEDIA_TAG = re.compile(r"<(?:img|iframe|audio|video|source|embed|object)\b[^<>]*>")
+SOURCE = re.compile(r'( src| poster| data)="(?!data:)([^"#]+)')
 ATTACHMENT = re.compile(r"(?<=<)attachment:([^>\n]+)|attachment:((?:[^\s()>]|\([^\s()]*\))+)")
 ATTACHMENT_IN_HTML = re.compile(r"""(?<=\ssrc=)(?:"attachment:([^"]+)"|'attachment:([^']+)'|attachment:([^\s>]+))""")
 TAG = re.compile(r"<(/?)(?!(?:br|hr|img|input|link|meta)\b)([a-z][\w-]*)", re.I)
@@ -65,6 +66,14 @@ def warm_up() -> None:
     _exporter().from_notebook_node(v4.new_notebook(cells=[v4.new_code_cell("0")]))
 
 
+def _masked_content(path: Path, kind: str) -> bytes:
+    """An embedded file leaves the cluster with a mailed report. Bytes that are not UTF-8 stay as they are."""
+    data = path.read_bytes()
+    if BINARY_TYPES.match(kind):
+        return data
+    return Masker.current().text(data.decode(errors="surrogateescape")).encode(errors="surrogateescape")
+
+
 def _embed_files(html: str, folder: Path) -> str:
     """Embeds the images and frames that viewers may read. nbconvert's `embed_images` breaks inline HTML, and ignores outputs."""
 
@@ -72,10 +81,11 @@ def _embed_files(html: str, folder: Path) -> str:
         with suppress(OSError, ValueError):
             if (link := local_link(match[2])) and (path := visible_file(link, folder)).stat().st_size <= MAX_EMBEDDED_BYTES:
                 kind = mimetypes.guess_file_type(path)[0] or "text/plain"
+                content = _masked_content(path, kind)
                 # Browsers limit the length of a frame's URL.
-                if kind == "text/html":
-                    return f'{match[1]}doc="{escape(path.read_text("utf-8", "replace"))}'
-                return f'{match[1]}="{data_url(kind, path.read_bytes())}'
+                if kind == "text/html" and match.string.startswith("<iframe"):
+                    return f'{match[1]}doc="{escape(content.decode(errors="replace"))}'
+                return f'{match[1]}="{data_url(kind, content)}'
         return match[0]
 
     return MEDIA_TAG.sub(lambda tag: SOURCE.sub(embed, tag[0]), html)

@@ -19,8 +19,8 @@ from regent_jupyter.jobs import files
 MAX_KEPT_BYTES = 50 << 20
 MAX_KEPT_FILES = 200
 CHUNK_BYTES = 1 << 20
-# nbconvert normalizes the quotes of attributes. A script is matched only to skip the markup in its strings.
-LINK = re.compile(r'<script\b.*?</script>|(<a\b[^<>]*? href=")([^"]*)', re.S)
+# nbconvert quotes every attribute. A script is matched only to skip the markup in its strings.
+LINK = re.compile(r"""<script\b.*?</script>|(<(?:a|area)\b[^<>]*? (?:xlink:)?href=["'])((?<=")[^"]*|[^']*)""", re.S)
 WIDGET_STATE = re.compile(r'<script type="application/vnd.jupyter.widget-state\+json">(.*?)</script>', re.S)
 JSON_STRING = re.compile(r'"(?:[^"\\]++|\\.)*+"')
 LINK_IN_WIDGET = re.compile(r"""<a\s[^<>]*?href=(?:"([^"]*)"|'([^']*)')""")
@@ -82,8 +82,8 @@ def _copy(source: Path, target: Path, room: int) -> int:
 def keep_files(html: str, folder: Path, key: str, unfinished: Collection[str] = ()) -> dict[str, str]:
     """Copies the files that a report links to, and returns the reason for each link that has no copy."""
     links = dict.fromkeys(os.path.normpath(link) for url in _urls_in(html) if (link := local_link(url)))
-    if links:
-        files.kept_folder(key).mkdir(0o700, exist_ok=True)
+    # Without the folder, a link that only a script creates would lead to the current file, as in a report of 0.6.0.
+    files.kept_folder(key).mkdir(0o700, exist_ok=True)
     partial = files.kept_folder(key) / "partial"
     sizes: list[int] = []
     problems: dict[str, str] = {}
