@@ -1,29 +1,38 @@
-/** A cluster beside 16 busy processes per CPU. REGENT_TEST_LOAD_SECONDS sets how long they run. */
+/** A cluster beside 16 busy processes per CPU. REGENT_TEST_LOAD_SECONDS lists how long they run in each round. */
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { availableParallelism } from 'node:os';
-import { after, test } from 'node:test';
+import { after, test, type TestContext } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
 import { isOperational, type ClusterStatus } from '../../../src/domain/monitoring/status.ts';
 import { localApi } from '../../../src/targets/local/access/api.ts';
+import { readDescription } from '../../../src/targets/local/description.ts';
 import { runCell } from '../../../src/verify/jupyter-probe.ts';
 import { until } from '../../support/deadline.ts';
 import { docker, succeeds } from './lifecycle/etcd-client.ts';
 import { healthy, listen, name, regent, removeCluster, startCluster, tryRegent } from './test-cluster.ts';
 
-const loadMs = 1_000 * Number(process.env['REGENT_TEST_LOAD_SECONDS'] ?? 120);
+const roundsMs = (process.env['REGENT_TEST_LOAD_SECONDS'] ?? '120').split(',').map((seconds) => 1_000 * Number(seconds));
 
-/** Each process has its own session, because Linux may share the CPU between sessions. It also ends by itself. */
-function startLoad(forMs = loadMs, perCpu = 16): Disposable & { readonly isOver: () => boolean } {
+/** Each process has its own session, because Linux may share the CPU between sessions. It ends with this process at the latest. */
+function startLoad(forMs: number, perCpu = 16): Disposable & { readonly isOver: () => boolean } {
   const endMs = performance.now() + forMs;
+  const loop = `while ((SECONDS < ${forMs / 1_000})); do :; done`;
   const children = Array.from({ length: perCpu * availableParallelism() }, () =>
-    spawn('bash', ['-c', `while ((SECONDS < ${forMs / 1_000})); do :; done`], { detached: true, stdio: 'ignore' }),
+    spawn('setpriv', ['--pdeathsig=KILL', 'bash', '-c', loop], { detached: true, stdio: 'ignore' }),
   );
   return { isOver: () => performance.now() > endMs, [Symbol.dispose]: () => children.forEach((child) => child.kill()) };
 }
 
 const status = async (): Promise<ClusterStatus> => JSON.parse((await tryRegent('status', '--json')).stdout || '{}') as ClusterStatus;
 const taskIdsOf = ({ containers }: ClusterStatus): readonly string[] => containers.map(({ taskId }) => taskId).toSorted();
+
+/** Waits until an earlier overload has ended. Starts the cluster if the first test was not selected. */
+async function calm(): Promise<ClusterStatus> {
+  if (readDescription(name) === null) await startCluster([]);
+  await until('the host is calm', async () => (await healthy()).isOverloaded !== true, 180_000, 1_000);
+  return healthy();
+}
 
 after(removeCluster);
 
@@ -34,22 +43,27 @@ test('`up` finishes beside half of that load, with its first containers', async 
   assert.doesNotMatch(await regent('logs', 'daemon', '--lines', '9999'), /container\.(evicting|lost)/);
 });
 
-test('an overload costs no container, kernel, daemon, save or job, and `status` answers', async (t) => {
-  const first = await healthy();
+async function checkOverload(t: TestContext, loadMs: number, job: string): Promise<void> {
+  const first = await calm();
   const token = await regent('token');
   const request = (method: string, path: string, body: object): Promise<Response> =>
     fetch(`http://${listen}/api/${path}?token=${token}`, { method, body: JSON.stringify(body), signal: AbortSignal.timeout(30_000) });
-  const session = await request('POST', 'sessions', { path: 'slow.ipynb', type: 'notebook', kernel: { name: 'python3' } });
+  const session = await request('POST', 'sessions', { path: `${job}-cell.ipynb`, type: 'notebook', kernel: { name: 'python3' } });
   const { kernel } = (await session.json()) as { kernel: { id: string } };
   const run = (code: string): Promise<string> => runCell(`ws://${listen}/api/kernels/${kernel.id}/channels?token=${token}`, code, true);
   const kernelPid = await run('import os, time; print(os.getpid())');
   const cells = [{ id: 'a', cell_type: 'code', source: '6 * 7', metadata: {}, outputs: [], execution_count: null }];
-  await request('PUT', 'contents/due.ipynb', { type: 'notebook', content: { cells, metadata: {}, nbformat: 4, nbformat_minor: 5 } });
-  await regent('jobs add', 'due.ipynb', '--schedule', `${new Date(Date.now() + 75_000).getUTCMinutes()} * * * *`, '--timezone', 'UTC');
+  await request('PUT', `contents/${job}.ipynb`, { type: 'notebook', content: { cells, metadata: {}, nbformat: 4, nbformat_minor: 5 } });
+  await regent('jobs add', `${job}.ipynb`, '--schedule', `${new Date(Date.now() + 75_000).getUTCMinutes()} * * * *`, '--timezone', 'UTC');
   run(`end = time.time() + ${loadMs / 1_000}\nwhile time.time() < end: pass\nfinished = True`).catch(() => undefined);
-  await until('the cell runs', async () => (await healthy()).containers.some(({ kernels }) => kernels?.[0]?.busy), 20_000, 250);
+  await until(
+    'the cell runs',
+    async () => (await healthy()).containers.some(({ kernels }) => kernels?.some(({ busy }) => busy)),
+    20_000,
+    250,
+  );
 
-  using load = startLoad();
+  using load = startLoad(loadMs);
   async function repeat<T>(what: string, probe: () => Promise<T>): Promise<ReadonlySet<T>> {
     const results: (readonly [T, number])[] = [];
     while (!load.isOver()) {
@@ -74,12 +88,16 @@ test('an overload costs no container, kernel, daemon, save or job, and `status` 
   );
   assert.deepEqual(pids, new Set([first.pid]));
   assert.deepEqual(saves, new Set([true]));
-  const ended = async () => JSON.parse(await regent('jobs show', 'due', '--json')).job.runs.find(({ endedMs }) => endedMs !== null);
+  const ended = async () => JSON.parse(await regent('jobs show', job, '--json')).job.runs.find(({ endedMs }) => endedMs !== null);
   assert.equal((await until('the job has run', ended, 120_000, 1_000)).status, 'succeeded');
-});
+}
+
+for (const [round, loadMs] of roundsMs.entries())
+  test(`an overload of ${loadMs / 1_000} s costs no container, kernel, daemon, save or job, and \`status\` answers`, (t) =>
+    checkOverload(t, loadMs, `due-${round}`));
 
 test('a leader that is killed during an overload is replaced, and no other container is', async (t) => {
-  const first = await healthy();
+  const first = await calm();
   const leader = first.containers.find(({ taskId }) => taskId === first.leader)?.containerId ?? assert.fail();
   {
     using load = startLoad(900_000);
