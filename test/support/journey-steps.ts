@@ -37,8 +37,10 @@ export type StepName = keyof typeof prerequisites;
 
 export const stepNames = Object.keys(prerequisites) as readonly StepName[];
 
-/** In CI, the team tutorial covers the notifications and the database. */
-export const stepsInCi: readonly StepName[] = stepNames.filter((step) => step !== 'local/notifications' && step !== 'local/database');
+/** In CI, the team tutorial covers the first two, and the tests of a local cluster cover the subjects of the others. */
+const stepsOutsideCi: ReadonlySet<StepName> = new Set(['local/notifications', 'local/database', 'servers/egress', 'servers/data']);
+
+export const stepsInCi: readonly StepName[] = stepNames.filter((step) => !stepsOutsideCi.has(step));
 
 /** Passes the values of `--step` to the journeys, separated by commas. */
 export const stepsVariable = 'REGENT_TEST_STEPS';

@@ -7,12 +7,13 @@ import type { EtcdStart } from '../../../src/ports/node-shell.ts';
 import { loseHost } from '../../../src/sim/faults/hosts.ts';
 import { followAdvice } from '../../../src/sim/operator.ts';
 import { SimWorld } from '../../../src/sim/world.ts';
+import { isFullRun } from '../../support/extent.ts';
 
 const haveAllStarted = ({ containers, etcd }: SimWorld): boolean =>
   containers.living.filter(({ taskId }) => etcd.runs(taskId)).length === 3;
 
 test('an initial member that dies right after the first election is replaced like any other', async () => {
-  for (let seed = 1; seed <= 30; seed += 1) {
+  for (let seed = 1; seed <= (isFullRun ? 30 : 10); seed += 1) {
     const world = new SimWorld({ seed, size: 3, agents: 3 });
     world.startDaemon();
     await world.run(60_000, () => world.store.names.some((holder) => holder !== null));
