@@ -23,8 +23,7 @@ import { until } from '../support/deadline.ts';
 import { capture, expectVerb, runAsReader } from './tutorial-steps.ts';
 import { openBrowser, Visitor } from './visitor.ts';
 
-/** The cluster's name is visible in the screenshots. */
-const name = process.env['REGENT_PICTURES'] === undefined ? clusterName('tu') : 'tutorial';
+const name = clusterName('tu');
 
 const run = (command: string): Promise<string> => runAsReader(name, command);
 

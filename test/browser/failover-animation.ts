@@ -2,6 +2,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Page } from 'playwright-core';
+import { savesPictures, takePicture } from '../support/pictures.ts';
 import { replayFailover } from './tutorial-steps.ts';
 import type { Visitor } from './visitor.ts';
 
@@ -14,17 +15,17 @@ const chartWidth = Math.round((chartArea.width * labArea.height) / chartArea.hei
 
 /** Runs `killLeader`. With `REGENT_PICTURES=1`, it also saves the animation. */
 export async function filmFailover<T>(lab: Page, inspector: Visitor, killLeader: () => Promise<T>): Promise<T> {
-  if (process.env['REGENT_PICTURES'] === undefined) return killLeader();
+  if (!savesPictures) return killLeader();
   const frames: string[] = [];
   const addFrame = async (caption: string, earlierLab?: Buffer): Promise<void> => {
-    const [left, right] = [earlierLab ?? (await lab.screenshot()), await inspector.page.screenshot({ clip: chartArea })];
+    const [left, right] = [earlierLab ?? (await takePicture(lab)), await takePicture(inspector.page, { clip: chartArea })];
     frames.push(`<g style="animation-delay: ${frames.length * frameSeconds}s"${frames.length === 0 ? '' : ' opacity="0"'}>
 <rect width="100%" height="100%" fill="#f3f4f8"/><text x="20" y="40">${frames.length + 1}. ${caption}</text>
 ${image(left, 0, labArea.width)}${image(right, labArea.width, chartWidth)}</g>`);
   };
   await addFrame('The leader serves Jupyter, and a cell counts on a follower.');
   const result = await killLeader();
-  const labAfterKill = await lab.screenshot();
+  const labAfterKill = await takePicture(lab);
   // The replacement passes through its states faster than a screenshot is taken, so this frame's chart is a replay.
   const caption = 'The leader is killed. Jupyter moves to another container, and Regent starts a replacement.';
   await replayFailover(inspector, [], () => addFrame(caption, labAfterKill));

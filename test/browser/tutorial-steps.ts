@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import type { Locator, Page } from 'playwright-core';
 import { until } from '../support/deadline.ts';
+import { savePicture, savesPictures } from '../support/pictures.ts';
 import type { Visitor } from './visitor.ts';
 
 const timeoutMs = 120_000;
@@ -28,9 +29,9 @@ export function expectVerb(command: string | undefined, verb: string): string {
 }
 
 export async function screenshot(page: Page, name: string): Promise<void> {
-  if (process.env['REGENT_PICTURES'] === undefined) return;
+  if (!savesPictures) return;
   await page.mouse.move(0, 0);
-  await page.screenshot({ path: join(import.meta.dirname, `../../docs/images/tutorial-${name}.png`) });
+  await savePicture(page, `tutorial-${name}`);
 }
 
 const firstCell = (page: Page): Locator => page.locator('.jp-Notebook .jp-Cell').first();
