@@ -82,6 +82,7 @@ test("the README's figures match the performance page", () => {
     seconds('failover', /new kernel/, 2),
     seconds('servers', /power cut/),
     seconds('everyday', /commit/, 2),
+    seconds('everyday', /commit.*`storage`/, 2),
     seconds('everyday-servers', /commit/),
   ]);
 });
