@@ -113,7 +113,7 @@ export function composeCluster(ports: Ports, options: CompositionOptions) {
   const survivor = new SurvivorChoice();
   const origin = new EtcdOrigin(onEtcdSeeded);
   return clusterMachine.provide({
-    delays: stretchedDelays(clusterMachine, stretch, ['publishNamesMs', 'rebuildMs', 'storeMs']),
+    delays: stretchedDelays(clusterMachine, stretch, ['drainPauseMs', 'publishNamesMs', 'rebuildMs', 'storeMs']),
     actors: {
       ...defineDaemonLeaseActors(store, () => mayRegainLease && slowdown.factor > 1),
       load: loadMachine.provide({

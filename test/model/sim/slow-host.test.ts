@@ -138,6 +138,14 @@ test('an overload does not protect a container that fills the disk', async (t) =
   await awaitState(world, 60_000, () => !writer.alive);
 });
 
+test('a rollout during an overload transfers the leadership once', async (t) => {
+  const world = await healthyWorld(t, { compose: measuring(1) });
+  await world.run(10_000);
+  assert.ok(startRollout(world, { image: 'new' }));
+  await awaitState(world, 900_000, () => world.store.rollout?.phase === 'complete');
+  assert.deepEqual([world.eventsOf('leader.transferring').length, world.eventsOf('leader.transfer_failed')], [1, []]);
+});
+
 test('a rollout that became blocked during an overload rolls back within its usual time afterwards', async (t) => {
   const world = await healthyWorld(t, { compose: measuring(1, 60_000) });
   await world.run(10_000);
