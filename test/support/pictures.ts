@@ -5,8 +5,8 @@ import type { Locator, Page, PageScreenshotOptions } from 'playwright-core';
 
 export const savesPictures = process.env['REGENT_PICTURES'] !== undefined;
 
-/** Matches the names of this process's clusters (cluster-name.ts), and that of the contract tests' containers. */
-const testNames = `\\b([a-z]+${process.pid.toString(36)}|contract(?=-s\\d))\\b`;
+/** Matches the names of this process's clusters (cluster-name.ts), and those of the contract tests' containers and gateway. */
+const testNames = `\\b([a-z]+${process.pid.toString(36)}|contract(?=-s\\d)|^team$)\\b`;
 
 /** Runs in the page, and returns a function that restores its text. */
 const showDefaultName = `(() => {

@@ -1,10 +1,10 @@
 /** One page follows the Welcome notebook. `REGENT_PICTURES=1` saves the manual's screenshot. */
 import assert from 'node:assert/strict';
-import { join } from 'node:path';
 import { test } from 'node:test';
 import type { Locator, Page } from 'playwright-core';
 import type { DaemonReport } from '../../../../src/domain/jupyter/daemon-report.ts';
 import { until } from '../../../support/deadline.ts';
+import { savePicture, savesPictures } from '../../../support/pictures.ts';
 import { token } from '../kernels/fleet.ts';
 import { assignHostnames, type World } from './world.ts';
 
@@ -64,9 +64,9 @@ export function statusCases(current: () => World): void {
     drawn = await printed('Drew');
     await shows(`regent-${names.indexOf(drawn.taskId)}`);
     await shows('Variables saved');
-    if (process.env['REGENT_PICTURES'] === undefined) return;
+    if (!savesPictures) return;
     await page.setViewportSize({ width: 1280, height: 560 });
-    await page.screenshot({ path: join(import.meta.dirname, '../../../../docs/images/status-bar.png') });
+    await savePicture(page, 'status-bar');
     await page.setViewportSize({ width: 1280, height: 1200 });
   });
 
