@@ -7,8 +7,8 @@ import { after, before, test } from 'node:test';
 import { command } from '../../../src/util/process.ts';
 import { leftovers } from '../rig/leftovers.ts';
 import { asUser } from '../rig/lifecycle/etcd-client.ts';
-import { createDisk, openJupyter } from '../rig/storage-folder/disk.ts';
-import { listen, name, regent, scratch } from '../rig/test-cluster.ts';
+import { createDisk, fillDisk, openJupyter } from '../rig/storage-folder/disk.ts';
+import { healthy, listen, name, regent, scratch } from '../rig/test-cluster.ts';
 
 export function storageTests(): void {
   const cleanup = new AsyncDisposableStack();
@@ -38,8 +38,12 @@ export function storageTests(): void {
     assert.deepEqual([0, 1000].map(readAs), [0, 1]);
   });
 
-  test('a save and `verify` succeed', async () => {
+  test('a notebook that fills the disk gets an error, and the cluster recovers once Jupyter has deleted the file', async () => {
     await using jupyter = await openJupyter();
+    await fillDisk(jupyter);
+    assert.match(await regent('status'), /storage: only \d MiB are free/);
+    await jupyter.request('DELETE', '/api/contents/filler');
+    await healthy();
     await jupyter.save('draft.txt', 'after');
     await regent('verify');
   });

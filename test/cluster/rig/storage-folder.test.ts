@@ -67,16 +67,6 @@ slowTest('chaos mix loses nothing, and refuses to kill a brick', async (t) => {
   assert.match(result.refused.join(), /no brick/);
 });
 
-test('a notebook that fills the disk gets an error, and the cluster recovers once Jupyter has deleted the file', async () => {
-  await using jupyter = await openJupyter();
-  await fillDisk(jupyter);
-  assert.match(await regent('status'), /storage: only \d MiB are free/);
-  await jupyter.request('DELETE', '/api/contents/filler');
-  await healthy();
-  await jupyter.save('draft.txt', 'after');
-  await regent('verify');
-});
-
 test('the cluster recovers from a full disk on which it has lost its leader', async () => {
   const leader = idOf((await members())[0]);
   await using jupyter = await openJupyter();
