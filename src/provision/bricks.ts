@@ -1,17 +1,15 @@
 /** Probes GlusterFS bricks directly, because `gluster volume status` blocks while a peer is unreachable. */
-import { readdirSync, readFileSync } from 'node:fs';
+import { globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { attempt } from '../util/attempt.ts';
 
 export const volume = 'share';
 export const glusterdPort = 24_007;
 
 /** The pid and port of a running brick. @param runFolder the folder that glusterd sees as /run */
 export function brickProcess(runFolder: string, brick: string): { readonly pid: number; readonly port: number } | undefined {
-  const folder = join(runFolder, 'gluster/vols', volume);
-  for (const pidFile of attempt(() => readdirSync(folder))?.filter((file) => file.endsWith('.pid')) ?? []) {
+  for (const pidFile of globSync(join(runFolder, 'gluster/vols', volume, '*.pid'))) {
     try {
-      const pid = Number(readFileSync(join(folder, pidFile), 'utf8'));
+      const pid = Number(readFileSync(pidFile, 'utf8'));
       const args = readFileSync(`/proc/${pid}/cmdline`, 'utf8').split('\0');
       // The kernel still accepts connections for a stopped process.
       const isStopped = /^State:\tT/m.test(readFileSync(`/proc/${pid}/status`, 'utf8'));

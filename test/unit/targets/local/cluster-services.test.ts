@@ -89,7 +89,6 @@ test('paths that contain spaces, quotes and shell commands reach the services un
         '--v8-pool-size=1',
         '--no-opt',
         '--no-maglev',
-        '--max-semi-space-size=2',
         '--max-old-space-size=256',
         join(home, 'src/cli/main.ts'),
         'run',
