@@ -22,6 +22,8 @@ const failoverTimeoutSeconds = 7 * 24 * 3600;
 
 /** With a standby, an early expiry costs little and a frozen daemon should be replaced soon. etcd grants no shorter lease. */
 const shortLeaseSeconds = 2;
+/** Becoming active keeps a daemon so busy that, on a saturated host, it would miss the renewals of the short lease. */
+const firstLeaseSeconds = 8;
 /** Without a standby, no daemon waits for the lease, so one that an overload has cost is replaced by a longer one. */
 const longLeaseSeconds = 60;
 
@@ -49,7 +51,9 @@ export async function openAdapters(settings: DaemonSettings, context: () => Pick
     keyFile,
     stretch,
     hasLogins: settings.logins === true,
-    ...(settings.standbys > 0 ? { leaseTtlSeconds: shortLeaseSeconds } : { regainedTtlSeconds: longLeaseSeconds }),
+    ...(settings.standbys > 0
+      ? { leaseTtlSeconds: shortLeaseSeconds, firstTtlSeconds: firstLeaseSeconds }
+      : { regainedTtlSeconds: longLeaseSeconds }),
   });
   const [authority, etcdAuthority, tokens] = await Promise.all([
     openAuthority(clusterName, store),

@@ -51,6 +51,7 @@ export interface KeyValue {
   readonly value: string;
   readonly modRevision: string;
   readonly createRevision: string;
+  readonly lease?: string;
 }
 
 export interface WatchEvent {
@@ -134,6 +135,7 @@ interface RawKeyValue {
   readonly value?: string;
   readonly mod_revision: string;
   readonly create_revision: string;
+  readonly lease?: string;
 }
 
 interface Reply {
@@ -146,6 +148,7 @@ const toKeyValue = (raw: RawKeyValue): KeyValue => ({
   value: decode(raw.value),
   modRevision: raw.mod_revision,
   createRevision: raw.create_revision,
+  ...(raw.lease !== undefined && { lease: raw.lease }),
 });
 
 /**

@@ -13,7 +13,9 @@ export interface ClusterStoreOptions {
   /** The file with the 32-byte key that encrypts the secrets. It is created with mode 0600 if it is missing. */
   readonly keyFile: string;
   readonly leaseTtlSeconds?: number;
-  /** The time to live of a lease that replaces an expired one. Default: `leaseTtlSeconds`. */
+  /** The time to live of the lease under which the daemon becomes active, until its renewals are punctual. Default: `leaseTtlSeconds`. */
+  readonly firstTtlSeconds?: number;
+  /** The time to live of a lease that replaces an expired one. Default: `firstTtlSeconds`. */
   readonly regainedTtlSeconds?: number;
   /** Applies to the timeouts of requests. */
   readonly stretch?: Stretch;
@@ -41,7 +43,8 @@ export function connect(options: ClusterStoreOptions): StoreConnection {
     endpoints,
     clusterName,
     leaseTtlSeconds = 5,
-    regainedTtlSeconds = leaseTtlSeconds,
+    firstTtlSeconds = leaseTtlSeconds,
+    regainedTtlSeconds = firstTtlSeconds,
     readOnly = false,
     hasLogins = false,
   } = options;
@@ -69,6 +72,7 @@ export function connect(options: ClusterStoreOptions): StoreConnection {
   return {
     ...options,
     leaseTtlSeconds,
+    firstTtlSeconds,
     regainedTtlSeconds,
     readOnly,
     hasLogins,

@@ -1,18 +1,17 @@
 /** The leased lock that makes one daemon active. */
 import { randomUUID } from 'node:crypto';
-import { readFileSync, readlinkSync } from 'node:fs';
 import { setTimeout as pause } from 'node:timers/promises';
 import { createEtcdJsonClient, type EtcdJsonClient } from '../clients/etcd-json.ts';
 import { RegentError } from '../../domain/errors.ts';
 import { formats, withLogins } from '../../domain/formats.ts';
 import type { ClusterStore } from '../../ports/cluster-store.ts';
-import { tryRead } from '../../util/files.ts';
 import { unchangedGuard, type StoreConnection } from './connection.ts';
-import { parseHolder, readValue, type Holder } from './values.ts';
+import { awaitRelease, thisProcess } from './lock-holder.ts';
+import type { Holder } from './values.ts';
 
 const retryMs = 50;
-/** The interval at which a standby checks whether an active daemon on the same host is still alive. */
-const holderCheckMs = 100;
+/** A longer first lease is exchanged after this many punctual renewals in a row. */
+const settledAfterRenewals = 10;
 /** A daemon that cannot regain its lease for this long is probably cut off, and must stop reporting its stale view. */
 const regainMs = 60_000;
 
@@ -46,6 +45,7 @@ export function createDaemonLock({
   etcd,
   key,
   leaseTtlSeconds,
+  firstTtlSeconds,
   regainedTtlSeconds,
   mirror,
   hasLogins,
@@ -58,6 +58,9 @@ export function createDaemonLock({
   /** The earliest time at which the lease can expire, on the monotonic clock, which keeps running while this process is frozen. */
   let aliveUntilMs = 0;
   let heldTtlSeconds = leaseTtlSeconds;
+  /** The first lease, for as long as the key may be attached to it instead of to its successor. */
+  let outgoing: { readonly lease: string; readonly untilMs: number } | null = null;
+  const heldUntilMs = (): number => Math.min(aliveUntilMs, outgoing?.untilMs ?? Infinity);
   const daemonId = randomUUID();
   /** The revision at which this daemon became active. Every daemon writes the format key then, so that key reveals a successor. */
   let activeSince: string | null = null;
@@ -67,7 +70,7 @@ export function createDaemonLock({
   async function tryAcquire(): Promise<boolean> {
     await checkFormat();
     const askedMs = performance.now();
-    const lease = await etcd.grantLease(leaseTtlSeconds);
+    const lease = await etcd.grantLease(firstTtlSeconds);
     const holder = JSON.stringify({ daemonId, ...thisProcess(), lease } satisfies Holder);
     const taken = await etcd.transaction(
       [{ key: key.daemon, absent: true }],
@@ -84,7 +87,7 @@ export function createDaemonLock({
     const standing = await etcd.get(key.daemon);
     if (standing?.value !== holder) return false;
     activeSince = taken;
-    hold({ createRevision: standing.createRevision, lease, holder }, askedMs, leaseTtlSeconds);
+    hold({ createRevision: standing.createRevision, lease, holder }, askedMs, firstTtlSeconds);
     return true;
   }
 
@@ -106,6 +109,7 @@ export function createDaemonLock({
     const holder = JSON.stringify({ daemonId, ...thisProcess(), lease } satisfies Holder);
     const revision = await etcd.transaction(guards, [{ put: key.daemon, value: holder, lease }]);
     if (revision === null) return (await etcd.get(key.format))?.modRevision === activeSince ? 'failed' : 'superseded';
+    outgoing = null;
     hold({ createRevision: standing?.createRevision ?? revision, lease, holder }, askedMs, regainedTtlSeconds);
     return 'regained';
   }
@@ -128,25 +132,22 @@ export function createDaemonLock({
     callbacks.onDeposed(why);
   }
 
-  /**
-   * Resolves when the lock may be free: its key has changed, or the watch has failed. If the holder has died on this host, its lease is
-   * revoked instead of being left to expire.
-   */
-  async function awaitRelease(signal: AbortSignal): Promise<void> {
-    const { keys, revision } = await etcd.list(key.daemon);
-    const [standing] = keys;
-    if (standing === undefined) return;
-    const holder = readValue(standing, parseHolder);
-    const isLocal = holder.bootId === thisProcess().bootId;
-    // A frozen process keeps its lease, because it may resume at any time and would trust the lease by its own clock.
-    const holderCheck = setInterval(() => {
-      if (isLocal && startTicksOf(holder.pid) !== holder.startTicks) void etcd.revokeLease(holder.lease).catch(() => undefined);
-    }, holderCheckMs);
-    try {
-      await awaitChange(etcd, key.daemon, revision, signal);
-    } finally {
-      clearInterval(holderCheck);
-    }
+  /** Switches to a lease of the usual length. The key still has to be attached to it. */
+  async function beginExchange(first: string): Promise<void> {
+    const askedMs = performance.now();
+    const lease = await etcd.grantLease(leaseTtlSeconds);
+    if (lock.charge?.lease !== first || performance.now() - askedMs > slowMs) return;
+    outgoing = { lease: first, untilMs: aliveUntilMs };
+    hold({ ...lock.charge, lease }, askedMs, leaseTtlSeconds);
+  }
+
+  /** Attaches the key to the current lease. Its value stays the same, so that a concurrent audit recognizes it. */
+  async function finishExchange(): Promise<void> {
+    const { lease, holder } = lock.require();
+    const standing = await etcd.get(key.daemon);
+    if (standing?.value !== holder) return;
+    const revision = await etcd.transaction([unchangedGuard(key.daemon, standing)], [{ put: key.daemon, value: holder, lease }]);
+    if (revision !== null && lock.charge?.lease === lease) outgoing = null;
   }
 
   function keepAlive(callbacks: Callbacks, audit: () => Promise<void>): void {
@@ -165,13 +166,25 @@ export function createDaemonLock({
       clearTimeout(expiryTimer);
       expiryTimer = setTimeout(
         () => expire('the lease was not renewed in time: the infra etcd did not respond, or this process stalled'),
-        Math.max(0, aliveUntilMs - performance.now()),
+        Math.max(0, heldUntilMs() - performance.now()),
       );
     };
     let auditedRevision: string | undefined;
     const schedule = (client: EtcdJsonClient, delayMs: number): void => {
       clearTimeout(renewal);
       renewal = setTimeout(() => void renew(client), Math.max(0, delayMs));
+    };
+    let punctualRenewals = 0;
+    /** Exchanges the first lease once this process keeps up with the renewals that the shorter one needs. */
+    const shorten = async (lease: string, sinceRenewalMs: number): Promise<void> => {
+      if (outgoing !== null) return finishExchange();
+      if (firstTtlSeconds === leaseTtlSeconds || heldTtlSeconds !== firstTtlSeconds) return undefined;
+      punctualRenewals = sinceRenewalMs < everyMs + slowMs ? punctualRenewals + 1 : 0;
+      if (punctualRenewals < settledAfterRenewals) return undefined;
+      await beginExchange(lease);
+      if (outgoing === null || lock.charge === null) return undefined;
+      armExpiry();
+      return schedule(etcd, 0);
     };
     const renew = async (client: EtcdJsonClient): Promise<void> => {
       const lease = lock.charge?.lease;
@@ -189,6 +202,7 @@ export function createDaemonLock({
         aliveUntilMs = Math.max(aliveUntilMs, askedMs + ttl * 1000);
         armExpiry();
         schedule(etcd, askedMs + everyMs - performance.now());
+        shorten(lease, performance.now() - (knownUntilMs - heldTtlSeconds * 1000)).catch(() => undefined);
         if (revision === undefined || revision !== auditedRevision)
           audit().then(
             () => (auditedRevision = revision),
@@ -215,7 +229,7 @@ export function createDaemonLock({
       const { signal, onRestored = () => undefined } = callbacks;
       lock.onRestored = onRestored;
       while (!(await tryAcquire().catch(unreachable))) {
-        await awaitRelease(signal).catch(unreachable);
+        await awaitRelease(etcd, key.daemon, signal).catch(unreachable);
         // A failed watch returns at once, so pause to avoid a busy loop.
         await pause(retryMs, undefined, { signal });
       }
@@ -225,42 +239,17 @@ export function createDaemonLock({
     },
 
     // The last tenth of the lease is a margin for clock drift and requests in flight.
-    isHeld: () => lock.charge !== null && performance.now() < aliveUntilMs - heldTtlSeconds * 100,
+    isHeld: () => lock.charge !== null && performance.now() < heldUntilMs() - heldTtlSeconds * 100,
 
     async release() {
       activeSince = null;
       clearTimeout(renewal);
       clearTimeout(expiryTimer);
-      const lease = lock.charge?.lease;
+      const leases = [lock.charge?.lease, outgoing?.lease].filter((lease) => lease !== undefined);
       lock.charge = null;
-      if (lease !== undefined) await etcd.revokeLease(lease).catch(() => undefined);
+      outgoing = null;
+      await Promise.allSettled(leases.map((lease) => etcd.revokeLease(lease)));
     },
   };
   return lock;
-}
-
-/** Resolves when the key is written or deleted after that revision, when the watch fails, or on abort. */
-function awaitChange(etcd: EtcdJsonClient, key: string, revision: string, signal: AbortSignal): Promise<void> {
-  return new Promise<void>((resolve) => {
-    const done = (): void => {
-      watch.stop();
-      signal.removeEventListener('abort', done);
-      resolve();
-    };
-    const watch = etcd.watch(key, String(BigInt(revision) + 1n), done, done);
-    signal.addEventListener('abort', done);
-    if (signal.aborted) done();
-  });
-}
-
-function thisProcess(): { pid: number; bootId: string; startTicks: string } {
-  // The PID namespace is included, because a pid is meaningful only within it.
-  const bootId = `${readFileSync('/proc/sys/kernel/random/boot_id', 'utf8').trim()} ${readlinkSync('/proc/self/ns/pid')}`;
-  return { pid: process.pid, bootId, startTicks: startTicksOf(process.pid) ?? '' };
-}
-
-/** The process's start time (proc(5), /proc/pid/stat field 22); `null` if there is no such process. */
-function startTicksOf(pid: number): string | null {
-  const stat = tryRead(`/proc/${pid}/stat`);
-  return stat?.slice(stat.lastIndexOf(')') + 2).split(' ')[19] ?? null;
 }

@@ -3,7 +3,7 @@ import { mkdtempDisposableSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, type TestContext } from 'node:test';
-import { connect } from '../../../src/adapters/store/connection.ts';
+import { connect, type ClusterStoreOptions } from '../../../src/adapters/store/connection.ts';
 import { createDaemonLock } from '../../../src/adapters/store/daemon-lock.ts';
 import { createFencedWrites } from '../../../src/adapters/store/fenced-writes.ts';
 import { createRouteStore } from '../../../src/adapters/store/route-store.ts';
@@ -11,8 +11,11 @@ import { createTamperCheck } from '../../../src/adapters/store/tamper-check.ts';
 import { createEtcdJsonClient, type EtcdJsonClient } from '../../../src/adapters/clients/etcd-json.ts';
 import { TestEtcd } from '../servers.ts';
 
-/** Call it in a suite. The function that it returns creates a daemon's parts, for a new cluster unless one is named. */
-export function useStoreParts() {
+/**
+ * Call it in a suite. The function that it returns creates a daemon's parts, for a new cluster unless one is named.
+ * @param leases by default, the lease is so long that no renewal runs during a test
+ */
+export function useStoreParts(leases: Pick<ClusterStoreOptions, 'leaseTtlSeconds' | 'firstTtlSeconds'> = { leaseTtlSeconds: 3_000 }) {
   let server: TestEtcd;
   let clusters = 0;
   const folder = mkdtempDisposableSync(join(tmpdir(), 'regent-store-'));
@@ -23,8 +26,7 @@ export function useStoreParts() {
   });
 
   return (t: TestContext, clusterName = `parts-${(clusters += 1)}`) => {
-    // The lease is so long that no renewal runs during a test.
-    const connection = connect({ endpoints: [server.url], clusterName, keyFile: join(folder.path, 'key'), leaseTtlSeconds: 3_000 });
+    const connection = connect({ endpoints: [server.url], clusterName, keyFile: join(folder.path, 'key'), ...leases });
     const lock = createDaemonLock(connection);
     const tamperCheck = createTamperCheck(connection);
     const writes = createFencedWrites(connection, lock, tamperCheck);

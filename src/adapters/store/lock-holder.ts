@@ -1,0 +1,57 @@
+/** Identifies the process that holds the daemon lock, and lets a standby wait until it no longer does. */
+import { readFileSync, readlinkSync } from 'node:fs';
+import type { EtcdJsonClient } from '../clients/etcd-json.ts';
+import { tryRead } from '../../util/files.ts';
+import { parseHolder, readValue } from './values.ts';
+
+/** The interval at which a standby checks whether an active daemon on the same host is still alive. */
+const holderCheckMs = 100;
+
+/**
+ * Resolves when the lock may be free: its key has changed, or the watch has failed. If the holder has died on this host, its lease is
+ * revoked instead of being left to expire.
+ */
+export async function awaitRelease(etcd: EtcdJsonClient, key: string, signal: AbortSignal): Promise<void> {
+  const { keys, revision } = await etcd.list(key);
+  const [standing] = keys;
+  if (standing === undefined) return;
+  const holder = readValue(standing, parseHolder);
+  const isLocal = holder.bootId === thisProcess().bootId;
+  // The value names the holder's first lease, which it may have exchanged since.
+  const { lease = holder.lease } = standing;
+  // A frozen process keeps its lease, because it may resume at any time and would trust the lease by its own clock.
+  const holderCheck = setInterval(() => {
+    if (isLocal && startTicksOf(holder.pid) !== holder.startTicks) void etcd.revokeLease(lease).catch(() => undefined);
+  }, holderCheckMs);
+  try {
+    await awaitChange(etcd, key, revision, signal);
+  } finally {
+    clearInterval(holderCheck);
+  }
+}
+
+/** Resolves when the key is written or deleted after that revision, when the watch fails, or on abort. */
+function awaitChange(etcd: EtcdJsonClient, key: string, revision: string, signal: AbortSignal): Promise<void> {
+  return new Promise<void>((resolve) => {
+    const done = (): void => {
+      watch.stop();
+      signal.removeEventListener('abort', done);
+      resolve();
+    };
+    const watch = etcd.watch(key, String(BigInt(revision) + 1n), done, done);
+    signal.addEventListener('abort', done);
+    if (signal.aborted) done();
+  });
+}
+
+export function thisProcess(): { pid: number; bootId: string; startTicks: string } {
+  // The PID namespace is included, because a pid is meaningful only within it.
+  const bootId = `${readFileSync('/proc/sys/kernel/random/boot_id', 'utf8').trim()} ${readlinkSync('/proc/self/ns/pid')}`;
+  return { pid: process.pid, bootId, startTicks: startTicksOf(process.pid) ?? '' };
+}
+
+/** The process's start time (proc(5), /proc/pid/stat field 22); `null` if there is no such process. */
+function startTicksOf(pid: number): string | null {
+  const stat = tryRead(`/proc/${pid}/stat`);
+  return stat?.slice(stat.lastIndexOf(')') + 2).split(' ')[19] ?? null;
+}
