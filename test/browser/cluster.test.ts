@@ -12,7 +12,7 @@ import { openChaosCluster } from '../../src/targets/local/chaos/cluster.ts';
 import { faults, observeRoles, type FaultContext } from '../../src/verify/chaos/faults.ts';
 import { clusterName } from '../support/cluster-name.ts';
 import { isFullRun, slowTest } from '../support/extent.ts';
-import { freePort } from '../cluster/rig/free-ports.ts';
+import { freePort } from '../support/free-ports.ts';
 import { countThrough, type Fault } from './counting.ts';
 import { commands, followTutorial } from './follow-tutorial.ts';
 import { walkThroughJupyterLab } from './jupyterlab.ts';

@@ -10,7 +10,7 @@ import type { Page } from 'playwright-core';
 import { buildExtension } from '../../src/provision/image/extension.ts';
 import { reportScriptsDirectory } from '../../src/provision/image/image.ts';
 import { command } from '../../src/util/process.ts';
-import { freePort } from '../cluster/rig/free-ports.ts';
+import { freePort } from '../support/free-ports.ts';
 import { provideWheels } from '../fixtures/wheels.ts';
 import { newPage, openOfflineBrowser } from '../jupyter/features/users/pages.ts';
 import { until } from '../support/deadline.ts';

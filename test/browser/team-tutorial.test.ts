@@ -7,7 +7,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import type { Browser, Page } from 'playwright-core';
-import { freePort } from '../cluster/rig/free-ports.ts';
+import { freePort } from '../support/free-ports.ts';
 import { newPage, openOfflineBrowser } from '../jupyter/features/users/pages.ts';
 import { clusterName } from '../support/cluster-name.ts';
 import { startPostgres, type Postgres } from '../support/postgres.ts';

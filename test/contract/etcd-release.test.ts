@@ -10,7 +10,8 @@ import { compileEtcd, installEtcd } from '../../src/provision/image/etcd-layer.t
 import { cacheDirectory, nodeImage } from '../../src/provision/image/image.ts';
 import { slowTest } from '../support/extent.ts';
 import { until } from '../support/deadline.ts';
-import { freePort, start } from './servers.ts';
+import { start } from './servers.ts';
+import { freePort } from '../support/free-ports.ts';
 import { noNode, NodeRoot } from './ports/real-node.ts';
 
 const run = (program: string, ...args: string[]): string => execFileSync(program, args, { encoding: 'utf8', stdio: 'pipe' });

@@ -5,7 +5,8 @@ import { createServer, type Socket } from 'node:net';
 import { after, before, describe, test } from 'node:test';
 import { createEtcdJsonClient } from '../../src/adapters/clients/etcd-json.ts';
 import { FakeEtcd } from './gateway/fake-etcd.ts';
-import { freePort, noEtcd, listening } from './servers.ts';
+import { noEtcd, listening } from './servers.ts';
+import { freePort } from '../support/free-ports.ts';
 import { until, within } from '../support/deadline.ts';
 import { stopEtcdProcess, eventually, spawnEtcd, type EtcdProcess } from './ports/real-etcd.ts';
 

@@ -9,7 +9,8 @@ import { frameworkTasks } from '../../src/adapters/mesos/operator.ts';
 import { pongPath, registerPath, reportPath } from '../../src/embedded/mesos/agent-protocol.ts';
 import { readAuthHeaders } from '../../src/embedded/mesos/credentials.ts';
 import { createMesosCredentials } from '../../src/targets/local/control-plane/mesos-credentials.ts';
-import { freePort, start, type Program } from './servers.ts';
+import { start, type Program } from './servers.ts';
+import { freePort } from '../support/free-ports.ts';
 import { until } from '../support/deadline.ts';
 
 describe('a master with credentials', () => {

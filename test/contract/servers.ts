@@ -1,4 +1,4 @@
-/** Programs, free ports, an etcd and a TCP proxy for tests. Child processes are killed when the test process exits. */
+/** Programs, an etcd and a TCP proxy for tests. Child processes are killed when the test process exits. */
 import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, mkdtempSync, rmSync } from 'node:fs';
@@ -8,6 +8,7 @@ import { join } from 'node:path';
 import { cacheDirectory } from '../../src/provision/image/image.ts';
 import { createEtcdJsonClient, type EtcdJsonClient } from '../../src/adapters/clients/etcd-json.ts';
 import { until } from '../support/deadline.ts';
+import { freePort } from '../support/free-ports.ts';
 import { skipUnless } from '../support/prerequisites.ts';
 
 /** The image build installs it, with `etcdctl` beside it. */
@@ -22,7 +23,7 @@ process.on('exit', () => {
 
 export interface Program {
   readonly child: ChildProcess;
-  /** Its stdout and stderr so upstream. */
+  /** Its stdout and stderr so far. */
   readonly output: () => string;
   /** Resolves with its exit status, or the signal that killed it. */
   readonly ended: Promise<number | string>;
@@ -51,15 +52,6 @@ export async function listening(server: Server): Promise<number> {
   server.listen(0, '127.0.0.1');
   await once(server, 'listening');
   return (server.address() as AddressInfo).port;
-}
-
-/** A port that was free a moment ago. */
-export async function freePort(): Promise<number> {
-  const server = createServer();
-  const port = await listening(server);
-  server.close();
-  await once(server, 'close');
-  return port;
 }
 
 /** A single-member etcd on free ports, with its data on tmpfs if possible. The data survives `kill` and `start`. */

@@ -16,7 +16,7 @@ import { serviceNames } from '../../../src/targets/local/host/services.ts';
 import { listening } from '../../contract/servers.ts';
 import { until } from '../../support/deadline.ts';
 import { effectiveValues } from '../../support/effective-settings.ts';
-import { freePort } from './free-ports.ts';
+import { freePort } from '../../support/free-ports.ts';
 import { newClient, privateFile, settingsUnderLoadTests, underLoad } from './operations/apply-settings.ts';
 import { hostDatabaseTests } from './operations/databases.ts';
 import { healthy, listen, main, name, regent, removeCluster, scratch, startCluster, tryRegent } from './test-cluster.ts';

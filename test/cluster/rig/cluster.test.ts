@@ -25,7 +25,7 @@ import { spread } from '../../../src/targets/operations/spread.ts';
 import { tryCommand, type CommandResult } from '../../../src/util/process.ts';
 import { runRound, type LastCheck } from '../../../src/verify/chaos/round.ts';
 import { temporaryFolder, timeoutMs } from '../../package/installation.ts';
-import { freePort } from './free-ports.ts';
+import { freePort } from '../../support/free-ports.ts';
 import { installRegent, type Installation } from './installed.ts';
 import { generator } from '../../../src/targets/local/chaos/inject.ts';
 import { leftovers } from './leftovers.ts';

@@ -5,7 +5,8 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { clusterPaths } from '../../../src/targets/local/description.ts';
 import { ask, Upstream } from '../../contract/gateway/fixtures.ts';
-import { freePort, TestEtcd, start, type Program } from '../../contract/servers.ts';
+import { TestEtcd, start, type Program } from '../../contract/servers.ts';
+import { freePort } from '../../support/free-ports.ts';
 import { until, within } from '../../support/deadline.ts';
 import { clusterName } from '../../support/cluster-name.ts';
 

@@ -11,7 +11,7 @@ import { imageConfig } from '../../../src/provision/image/image.ts';
 import { clusterName } from '../../support/cluster-name.ts';
 import { slowTest } from '../../support/extent.ts';
 import { until } from '../../support/deadline.ts';
-import { freePort } from './free-ports.ts';
+import { freePort } from '../../support/free-ports.ts';
 import { leftovers } from './leftovers.ts';
 
 const root = join(import.meta.dirname, '../../..');

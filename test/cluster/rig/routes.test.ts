@@ -21,7 +21,7 @@ import { linkName } from '../../../src/targets/local/settings/settings.ts';
 import { clusterName } from '../../support/cluster-name.ts';
 import { isFullRun } from '../../support/extent.ts';
 import { Deadline, until } from '../../support/deadline.ts';
-import { freePorts } from './free-ports.ts';
+import { freePorts } from '../../support/free-ports.ts';
 import { canRun, etcdProgram, sh } from './felix/agents.ts';
 import { removeNftRules } from '../../../src/adapters/nftables.ts';
 

@@ -11,7 +11,7 @@ import { readDescription } from '../../../src/targets/local/description.ts';
 import { tryCommand, type CommandResult } from '../../../src/util/process.ts';
 import { clusterName } from '../../support/cluster-name.ts';
 import { until } from '../../support/deadline.ts';
-import { freePort } from './free-ports.ts';
+import { freePort } from '../../support/free-ports.ts';
 
 export const name = clusterName('t');
 export const main = join(import.meta.dirname, '../../../src/cli/main.ts');

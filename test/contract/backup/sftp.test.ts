@@ -10,7 +10,8 @@ import { checkAccess } from '../../../src/adapters/backup/access.ts';
 import { BackupRepository } from '../../../src/adapters/backup/repository.ts';
 import { nodeImage } from '../../../src/provision/image/image.ts';
 import { until } from '../../support/deadline.ts';
-import { freePort, start } from '../servers.ts';
+import { start } from '../servers.ts';
+import { freePort } from '../../support/free-ports.ts';
 import { cluster, emptyState, newFolder } from './fixtures.ts';
 
 async function startServer(root: string, port: number): Promise<void> {

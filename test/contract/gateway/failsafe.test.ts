@@ -5,7 +5,8 @@ import { after, before, describe, test, type TestContext } from 'node:test';
 import { WebSocket } from 'ws';
 import { leaseProofPath } from '../../../src/domain/jupyter/lease-proof.ts';
 import { until, within } from '../../support/deadline.ts';
-import { TcpProxy, freePort, noEtcd, TestEtcd } from '../servers.ts';
+import { TcpProxy, noEtcd, TestEtcd } from '../servers.ts';
+import { freePort } from '../../support/free-ports.ts';
 import { ask, Gateway, Upstream } from './fixtures.ts';
 
 describe('failsafe mode', { skip: noEtcd, concurrency: 2 }, () => {

@@ -4,7 +4,8 @@ import { request as secureRequest, type RequestOptions } from 'node:https';
 import { join } from 'node:path';
 import { WebSocketServer } from 'ws';
 import { parseGatewayReport, type JupyterRoute, type GatewayReport } from '../../../src/domain/jupyter/jupyter-route.ts';
-import { TcpProxy, freePort, listening, start, type TestEtcd, type Program } from '../servers.ts';
+import { TcpProxy, listening, start, type TestEtcd, type Program } from '../servers.ts';
+import { freePort } from '../../support/free-ports.ts';
 import { until } from '../../support/deadline.ts';
 import { signedFor, signer } from './signer.ts';
 

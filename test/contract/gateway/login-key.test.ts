@@ -15,7 +15,8 @@ import { SealedCookie } from '../../../src/gateway/logins/credentials.ts';
 import { Client } from '../../jupyter/features/users/client.ts';
 import { World } from '../../jupyter/features/users/world.ts';
 import { until } from '../../support/deadline.ts';
-import { freePort, noEtcd, start } from '../servers.ts';
+import { noEtcd, start } from '../servers.ts';
+import { freePort } from '../../support/free-ports.ts';
 
 describe('a rotation of the login key', { skip: noEtcd }, () => {
   const world = new World();

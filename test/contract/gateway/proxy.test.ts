@@ -9,7 +9,8 @@ import type { JupyterRoute } from '../../../src/domain/jupyter/jupyter-route.ts'
 import { leaseProofPath } from '../../../src/domain/jupyter/lease-proof.ts';
 import { Proxy, type ProxyOptions } from '../../../src/gateway/proxy.ts';
 import { until, within } from '../../support/deadline.ts';
-import { freePort, listening } from '../servers.ts';
+import { listening } from '../servers.ts';
+import { freePort } from '../../support/free-ports.ts';
 import { holdTimers } from '../virtual-timers.ts';
 
 const get = 'GET / HTTP/1.1\r\nHost: x\r\n\r\n';

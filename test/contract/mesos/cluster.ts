@@ -1,19 +1,28 @@
 /** Embedded masters and an agent as real processes on loopback, with the resources, image and network of the recordings. */
 import { spawn, type ChildProcess } from 'node:child_process';
 import { globSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { createServer, type AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { signalCommand } from '../../../src/embedded/mesos/agent/executor.ts';
-import { until } from '../../support/deadline.ts';
+import { until, within } from '../../support/deadline.ts';
+import { freePort } from '../../support/free-ports.ts';
 import { FakeZooKeeper } from '../mesos-client/fake-zookeeper.ts';
 import { FakeDocker } from './fake-docker.ts';
 
 const programs = join(import.meta.dirname, '../../../src/embedded/mesos');
 const timeoutMs = 40_000;
-/** Polls a condition. A failed request counts as false. */
+/** Polls a condition. A failed request counts as false, and one that hangs fails the wait. */
 const waitFor = (what: string, condition: () => Promise<boolean>): Promise<boolean> =>
-  until(what, () => condition().catch(() => false), timeoutMs);
+  until(
+    what,
+    () =>
+      within(
+        what,
+        condition().catch(() => false),
+        timeoutMs,
+      ),
+    timeoutMs,
+  );
 const networkName = 'calico-net';
 const recordedResources = 'cpus:2;mem:23081;disk:252899;ports:[31000-32000]';
 
@@ -27,17 +36,6 @@ export interface ClusterOptions {
   readonly masters?: number;
   /** `host:port` of a running ZooKeeper. Default: the cluster's own fake. */
   readonly zookeeper?: string;
-}
-
-function freePort(): Promise<number> {
-  return new Promise((resolve, reject) => {
-    const server = createServer();
-    server.once('error', reject);
-    server.listen(0, '127.0.0.1', () => {
-      const { port } = server.address() as AddressInfo;
-      server.close(() => resolve(port));
-    });
-  });
 }
 
 interface RunningMaster {

@@ -1,7 +1,7 @@
 /** Replays the recorded exchanges. It compares each response at once, because later requests need the id mapping that this yields. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { decode, encode, type Message } from '../../../src/protocols/mesos/codec.ts';
-import { Deadline } from '../../support/deadline.ts';
+import { Deadline, until } from '../../support/deadline.ts';
 import { sendRequest, postJson, Stream } from './client.ts';
 import type { Cluster } from './cluster.ts';
 import { countValues, factsOf, headOf, type Comparison, type Facts, type Verdict } from './comparison.ts';
@@ -296,14 +296,11 @@ export async function startFramework(
   const stream = isSubscribedTwice ? await Stream.open(url, request) : first;
   const call = (message: Message): Promise<unknown> =>
     postJson(url, '/api/v1/scheduler', { framework_id: id, ...message }, { 'mesos-stream-id': stream.headers['mesos-stream-id'] ?? '' });
-  const next = async (matches: (event: Message) => boolean): Promise<Message> => {
-    for (;;) {
-      const found = stream.events.find(matches);
-      if (found !== undefined) return found;
-      if (stream.isEnded) throw new Error(`the stream of ${id.value} ended: ${JSON.stringify(stream.events.at(-1))}`);
-      await new Promise<void>((resolve) => (stream.onChange = resolve));
-    }
-  };
+  const next = (matches: (event: Message) => boolean): Promise<Message> =>
+    until(`an event of ${id.value}`, () => stream.events.find(matches), eventTimeoutMs).catch((cause: unknown) => {
+      stream.close();
+      throw new Error(`${id.value} received only ${JSON.stringify(stream.events)}`, { cause });
+    });
   const [offer] = ((await next(({ type }) => type === 'OFFERS'))['offers'] as { offers: { id: Message; agent_id: Message }[] }).offers;
   await call({
     type: 'ACCEPT',

@@ -4,7 +4,7 @@ import { after, before, describe, test } from 'node:test';
 import { followTutorial } from '../../browser/follow-tutorial.ts';
 import { capture } from '../../browser/tutorial-steps.ts';
 import { openBrowser } from '../../browser/visitor.ts';
-import { freePort } from '../../cluster/rig/free-ports.ts';
+import { freePort } from '../../support/free-ports.ts';
 import { clusterName } from '../../support/cluster-name.ts';
 import { until } from '../../support/deadline.ts';
 import { asUser, forwardPort, startDockerHost } from './compose/docker-host.ts';

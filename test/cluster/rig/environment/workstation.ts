@@ -13,7 +13,7 @@ import { runCell } from '../../../../src/verify/jupyter-probe.ts';
 import { socketPath } from '../../../../src/targets/local/access/cluster-files.ts';
 import { until } from '../../../support/deadline.ts';
 import { baseUrl, login, outputOf, type GetWorld } from './context.ts';
-import { freePort } from '../free-ports.ts';
+import { freePort } from '../../../support/free-ports.ts';
 import { main, regent, tryRegent } from '../test-cluster.ts';
 import { readStatus } from '../../../../src/targets/local/access/api.ts';
 

@@ -11,7 +11,7 @@ import { stopService } from '../../../../src/targets/local/host/services.ts';
 import { start } from '../../../contract/servers.ts';
 import { slowTest } from '../../../support/extent.ts';
 import { until } from '../../../support/deadline.ts';
-import { freePort } from '../free-ports.ts';
+import { freePort } from '../../../support/free-ports.ts';
 import { losePower, rebootHost } from '../losses.ts';
 import { name, regent, startCluster, tryRegent } from '../test-cluster.ts';
 import { asRoot, idOf, members, read } from './etcd-client.ts';

@@ -10,7 +10,7 @@ import { clientWheels, connectPostgres, DataHost, readPostgres, salesRows, sales
 import { until } from '../../../support/deadline.ts';
 import { writeNotebook } from '../../../support/job-notebooks.ts';
 import { startPostgres, type Postgres } from '../../../support/postgres.ts';
-import { freePort } from '../free-ports.ts';
+import { freePort } from '../../../support/free-ports.ts';
 import { healthy, listen, main, name, regent, tryRegent } from '../test-cluster.ts';
 
 const host = 'host.regent.internal';

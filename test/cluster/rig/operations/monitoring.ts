@@ -18,7 +18,7 @@ import { startService, stopService } from '../../../../src/targets/local/host/se
 import { rules } from '../../../support/alert-rules.ts';
 import { ask, type Answer } from '../../../contract/gateway/fixtures.ts';
 import { until, within } from '../../../support/deadline.ts';
-import { freePorts } from '../free-ports.ts';
+import { freePorts } from '../../../support/free-ports.ts';
 import { healthy, listen, name, regent, tryRegent } from '../test-cluster.ts';
 import { startPrometheus, type Prometheus } from './prometheus.ts';
 import { localApi } from '../../../../src/targets/local/access/api.ts';

@@ -5,7 +5,7 @@ import { rulesFile } from '../../../support/alert-rules.ts';
 import { start } from '../../../contract/servers.ts';
 import { until } from '../../../support/deadline.ts';
 import { scratch } from '../test-cluster.ts';
-import { freePort } from '../free-ports.ts';
+import { freePort } from '../../../support/free-ports.ts';
 
 export interface Prometheus {
   /** Waits until the PromQL expression has a result. */

@@ -20,7 +20,7 @@ import { provisionCluster } from '../../../../src/targets/local/lifecycle/up.ts'
 import { clusterName } from '../../../support/cluster-name.ts';
 import { regent, startRegent, type Background } from '../../../support/api/processes.ts';
 import { until } from '../../../support/deadline.ts';
-import { freePort, freePorts } from '../free-ports.ts';
+import { freePort, freePorts } from '../../../support/free-ports.ts';
 
 export const name = clusterName('api');
 const siteName = clusterName('apis');

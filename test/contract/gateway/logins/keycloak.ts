@@ -4,7 +4,8 @@ import { request } from 'node:http';
 import { password } from '../../../jupyter/features/users/client.ts';
 import { clientId, clientSecret } from '../../../jupyter/features/users/providers.ts';
 import { until } from '../../../support/deadline.ts';
-import { freePort, start } from '../../servers.ts';
+import { start } from '../../servers.ts';
+import { freePort } from '../../../support/free-ports.ts';
 import type { Internet } from './internet.ts';
 
 export const keycloakFolder = process.env['REGENT_TEST_KEYCLOAK'];

@@ -8,7 +8,8 @@ import { DatabaseSync } from 'node:sqlite';
 import { cacheDirectory } from '../../../../src/provision/image/image.ts';
 import { command } from '../../../../src/util/process.ts';
 import { until } from '../../../support/deadline.ts';
-import { freePort, start } from '../../../contract/servers.ts';
+import { start } from '../../../contract/servers.ts';
+import { freePort } from '../../../support/free-ports.ts';
 import { clientId, clientSecret, type Provider } from './providers.ts';
 
 const root = join(cacheDirectory(), 'fixtures/glewlwyd');

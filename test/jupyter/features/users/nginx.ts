@@ -4,7 +4,8 @@ import { mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { makeCertificate } from '../../../../src/adapters/tls/own-certificate.ts';
 import { ask } from '../../../contract/gateway/fixtures.ts';
-import { freePort, start } from '../../../contract/servers.ts';
+import { start } from '../../../contract/servers.ts';
+import { freePort } from '../../../support/free-ports.ts';
 import { until } from '../../../support/deadline.ts';
 import type { World } from './world.ts';
 

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { connect } from '../../../../src/adapters/ssh/connection.ts';
 import { acrossReload, connectToSshd } from '../../../../src/adapters/ssh/reload.ts';
-import { freePort } from '../../../cluster/rig/free-ports.ts';
+import { freePort } from '../../../support/free-ports.ts';
 import { keyPair, ScriptedServer } from './scripted-server.ts';
 
 const login = { host: '127.0.0.1', username: 'root', privateKeys: [keyPair.privateKey], fingerprint: null };

@@ -1,6 +1,6 @@
 import { once } from 'node:events';
 import { createServer } from 'node:net';
-import { isPortFree } from '../../../src/util/ports.ts';
+import { isPortFree } from '../../src/util/ports.ts';
 
 const blockSize = 8;
 
