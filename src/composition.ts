@@ -11,11 +11,10 @@ import {
   defineListMembersActor,
   definePromoteMemberActor,
   defineReadStatusesActor,
-  defineRebuildActor,
-  defineRecoverActor,
   defineRemoveMemberActor,
   type Pause,
 } from './actors/etcd.actors.ts';
+import { defineRebuildActor, defineRecoverActor } from './actors/etcd-recovery.actors.ts';
 import { defineJobActors } from './actors/job.actors.ts';
 import { defineEvacuationActors, defineSendRosterActor, RosterVersions } from './actors/kernel.actors.ts';
 import { defineWatchPressureActor } from './actors/load.actors.ts';

@@ -2,6 +2,8 @@
 # Restarts etcd as the only member of a new cluster, and prints the last revision that it held. etcd's `run` script does the work when it
 # finds the request file.
 request=/run/regent/force-new-cluster
+# Tells a later daemon that etcd is down because of this script, which it should then repeat.
+unfinished=/run/regent/rebuild-unfinished
 
 # Prints the revision if the member answers a linearizable read.
 leads() {
@@ -24,9 +26,12 @@ await_exit() {
 exec 9> /run/regent/rebuilding
 if ! flock -n 9 || [ -e /run/regent/survivor-revision ]; then
   flock 9
-  if leads; then exec sv up etcd; fi
+  if leads; then
+    rm -f $unfinished
+    exec sv up etcd
+  fi
 fi
-touch $request
+touch $request $unfinished
 trap 'rm -f $request' EXIT
 
 # SIGTERM first: the latest commit index is in memory, and --force-new-cluster discards entries that are not known to be committed
@@ -38,7 +43,7 @@ sv once etcd
 for _ in {1..15}; do
   sleep 0.1
   while ! ss -Hltn 'sport = 2379' | grep -q . && runs; do sleep 0.05; done
-  revision=$(leads) && sv up etcd && echo "$revision" && exit
+  revision=$(leads) && sv up etcd && rm $unfinished && echo "$revision" && exit
   runs || break
 done
 echo 'it does not lead' >&2

@@ -8,22 +8,17 @@ import {
   type Leader,
   type MemberStatus,
 } from '../domain/etcd/leadership.ts';
-import { isMajorityDead, type ConfirmedRecovery, type ListedMember, type RecoveryResult } from '../domain/etcd/membership.ts';
+import type { ListedMember } from '../domain/etcd/membership.ts';
 import type { ReachableNode } from '../domain/mesos/observations.ts';
-import { whyConfirmationIsNeeded, type OnQuorumLoss } from '../domain/etcd/quorum-recovery.ts';
 import type { ServingLease } from '../domain/jupyter/right-to-serve.ts';
 import type { EtcdCluster } from '../ports/etcd-cluster.ts';
-import type { NodeShell } from '../ports/node-shell.ts';
 import { effect } from './effect.ts';
 import type { EtcdOrigin } from './etcd-origin.ts';
-import { SurvivorChoice } from './survivor-choice.ts';
 
 /** Timeout of one status poll of the candidates for a leadership transfer or a recovery. */
-const candidatePollMs = 1_000;
-/** How many polls an unresponsive member may miss before a recovery proceeds without it. */
-const survivorPolls = 5;
+export const candidatePollMs = 1_000;
 
-type Endpoints = { readonly endpoints: readonly ReachableNode[] };
+export type Endpoints = { readonly endpoints: readonly ReachableNode[] };
 
 interface StatusPoll extends Endpoints {
   readonly timeoutMs: number;
@@ -137,93 +132,6 @@ export function defineGrantLeaseActor(etcd: EtcdCluster, origin: EtcdOrigin) {
     await give(leader, holder, standing);
     return found;
   });
-}
-
-/**
- * If a majority of the voters is dead, forces a new cluster from the most up-to-date survivor. The other members are replaced later. Writes
- * that only the dead members had are lost, so the policy may require an operator's confirmation.
- *
- * `mayLive` holds the task ids of the containers that Mesos has not reported dead.
- */
-export function defineRebuildActor(etcd: EtcdCluster, shell: NodeShell, choice = new SurvivorChoice()) {
-  return effect<RecoveryResult, Endpoints & { mayLive: readonly string[]; policy: OnQuorumLoss }>(
-    async ({ endpoints, mayLive, policy }, signal) => {
-      const unconfirmed = async (witness: ReachableNode | undefined): Promise<RecoveryResult | null> => {
-        const usage = policy === 'auto' && witness !== undefined ? await shell.readEtcdUsage(witness, signal) : 'unknown';
-        const why = whyConfirmationIsNeeded(policy, usage);
-        return why === null ? null : { kind: 'unconfirmed', why };
-      };
-      // Listing the members succeeds only if there is a quorum.
-      const hasMajority = await etcd.members(endpoints).then(
-        () => true,
-        () => false,
-      );
-      if (hasMajority) return { kind: 'unchanged', why: 'a majority of the members responds' };
-      const statuses = await statusesOfAll(etcd, endpoints);
-      const survivor = choice.choose(endpoints, statuses);
-      const voteless = votelessOf(statuses);
-      if (survivor === undefined && mayLive.length > 0 && mayLive.every((taskId) => voteless.includes(taskId)))
-        return (await unconfirmed(endpoints.find(({ taskId }) => voteless.includes(taskId)))) ?? { kind: 'voteless', taskIds: voteless };
-      const node = endpoints.find(({ taskId }) => taskId === survivor?.taskId);
-      if (node === undefined)
-        throw new RegentError(
-          'REGENT_ETCD_UNREACHABLE',
-          `no voting member responds; possibly still running: ${mayLive.join(', ') || 'none'}`,
-        );
-      if (!isMajorityDead(await etcd.membersKnownTo(node), mayLive))
-        return { kind: 'unchanged', why: 'a majority of the members may still be running' };
-      const refusal = await unconfirmed(node);
-      if (refusal !== null) return refusal;
-      signal.throwIfAborted();
-      return { kind: 'alone', taskId: node.taskId, revision: await choice.recover(node.taskId, shell.rebuildEtcd(node, signal)) };
-    },
-  );
-}
-
-/**
- * Forces a new cluster from one member on an operator's command, even if other members may still be running. `taskId` names that member;
- * `null` selects the most up-to-date voter that responds.
- */
-export function defineRecoverActor(etcd: EtcdCluster, shell: NodeShell, choice = new SurvivorChoice()) {
-  return effect<ConfirmedRecovery, Endpoints & { taskId: string | null; areAllMarkedGone?: boolean }>(async (input, signal) => {
-    const { endpoints, taskId, areAllMarkedGone = false } = input;
-    // A cancelled probe rejects as unreachable, which proves nothing.
-    const probe = (node: ReachableNode): Promise<unknown> => shell.listKernels(node, signal).finally(() => signal.throwIfAborted());
-    const [statuses] = await Promise.all([statusesOfAll(etcd, endpoints), choice.abandonUnreachable(endpoints, probe)]);
-    const chosen = taskId === null ? choice.choose(endpoints, statuses) : statuses.find((status) => status.taskId === taskId);
-    const voteless = votelessOf(statuses);
-    if (taskId !== null && voteless.includes(taskId))
-      throw new RegentError('REGENT_NO_VOTE', `${taskId} is a learner, so etcd cannot be recovered from it`, {
-        next: 'Choose another member, or let Regent choose: `./regent recover --yes`.',
-      });
-    if (taskId === null && chosen === undefined && (voteless.length > 0 || areAllMarkedGone))
-      return { kind: 'voteless', taskIds: voteless };
-    const node = endpoints.find((endpoint) => endpoint.taskId === chosen?.taskId);
-    if (node === undefined)
-      throw new RegentError(
-        'REGENT_ETCD_UNREACHABLE',
-        taskId === null
-          ? 'no voting member responds; if their hosts are permanently off, mark their agents gone in Mesos and retry'
-          : `${taskId} does not answer`,
-      );
-    signal.throwIfAborted();
-    return { kind: 'alone', taskId: node.taskId, revision: await choice.recover(node.taskId, shell.rebuildEtcd(node, signal)) };
-  });
-}
-
-/**
- * Polls until all members respond or the attempts run out. A briefly unresponsive member may be the most up to date, and a recovery from
- * another member would lose its writes.
- */
-async function statusesOfAll(etcd: EtcdCluster, endpoints: readonly ReachableNode[]): Promise<readonly MemberStatus[]> {
-  for (let look = 1; ; look += 1) {
-    const statuses = await etcd.statuses(endpoints, candidatePollMs);
-    if (look === survivorPolls || statuses.length === endpoints.length) return statuses;
-  }
-}
-
-function votelessOf(statuses: readonly MemberStatus[]): readonly string[] {
-  return statuses.filter(({ isLearner }) => isLearner).map(({ taskId }) => taskId);
 }
 
 export function defineAddLearnerActor(etcd: EtcdCluster) {

@@ -17,6 +17,12 @@ export class SurvivorChoice {
     return earlier !== undefined && earlier.leaderId === earlier.memberId ? earlier : mostAdvanced(statuses);
   }
 
+  /** The silent members that a failed recovery may have stopped: this daemon's choice, or any if no voter responds. */
+  mayBeStopped(endpoints: readonly ReachableNode[], statuses: readonly MemberStatus[]): readonly ReachableNode[] {
+    const silent = endpoints.filter((node) => !statuses.some(({ taskId }) => taskId === node.taskId));
+    return mostAdvanced(statuses) === undefined ? silent : silent.filter(({ taskId }) => taskId === this.#unfinished);
+  }
+
   /**
    * Gives up an unfinished recovery if SSH no longer reaches its container. Only an operator's confirmation allows that, because it says
    * that the host is off. A container that is still recovering answers, although its etcd does not.

@@ -86,6 +86,8 @@ export interface NodeShell {
    * A repeated call changes nothing while that cluster has a quorum.
    */
   rebuildEtcd(node: Node, signal: AbortSignal): Promise<string>;
+  /** Whether a call of `rebuildEtcd` has stopped the container's etcd, and could not start it again. */
+  hasFailedRebuild(node: Node, signal: AbortSignal): Promise<boolean>;
   /** Lists the etcd snapshots in the share, newest first. */
   listSnapshots(node: Node, signal: AbortSignal): Promise<readonly Snapshot[]>;
   /**
@@ -142,6 +144,7 @@ export interface NodeShell {
 /** The methods that a daemon may call without its lease. All others are fenced. */
 export const unfencedShellMethods = [
   'readEtcdUsage',
+  'hasFailedRebuild',
   'listSnapshots',
   'listKernels',
   'lookAtJupyter',

@@ -367,6 +367,7 @@ export class SimContainers {
             container.survivorRevision = this.#etcd.rebuild(container.taskId, from);
           return container.survivorRevision;
         }),
+      hasFailedRebuild: (node, signal) => run(node, signal, [3, 30], ({ taskId }) => this.#etcd.stopped.has(taskId)),
       listSnapshots: (node, signal) => run(node, signal, [20, 100], (container) => this.#snapshotsSeenBy(container)),
       saveSnapshot: (node, { isUndo }, signal) => run(node, signal, [20, 400], (container) => this.#saveSnapshot(container, isUndo)),
       restoreSnapshot: (node, wanted, signal) =>

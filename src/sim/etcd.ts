@@ -46,6 +46,8 @@ interface Process {
    * `--strict-reconfig-check`: rejects membership changes that risk the quorum, such as adding while a voter was connected for under 5 s.
    */
   readonly isStrict: boolean;
+  /** Whether it has ever been connected to a leader. Until then, etcd serves no client. */
+  hasJoined: boolean;
   /** When it connected to the leader; `null` while it is disconnected. */
   connectedSinceMs: number | null;
   /** The part of the log that this member has received. */
@@ -123,6 +125,10 @@ export class SimEtcd {
   readonly used = new Set<string>();
   /** Frozen processes neither respond nor vote. */
   readonly frozen = new Set<Place>();
+  /** While set, a forced recovery stops the member and cannot start it again, as on a full disk. */
+  failsToRebuild = false;
+  /** The members that such a failure has left stopped. They keep their data. */
+  readonly stopped = new Set<Place>();
   /** Maximum extra time that a new learner needs to catch up. Followers lag by up to a fifth of it. */
   lagMs = 0;
   /** A separate generator, so that replication lag does not change the world's random sequence. */
@@ -163,6 +169,7 @@ export class SimEtcd {
       memberId: member.id,
       cluster,
       isStrict: true,
+      hasJoined: false,
       connectedSinceMs: null,
       log: start.initialClusterState === 'new' ? cluster.seed : emptyLog,
       isCatchingUp: false,
@@ -183,6 +190,11 @@ export class SimEtcd {
   rebuild(taskId: Place, daemon: Place): string {
     const process = this.#running.get(taskId);
     if (process === undefined) throw new Error('etcd does not run');
+    if (this.failsToRebuild) {
+      this.stopped.add(taskId);
+      throw new Error('it does not lead');
+    }
+    this.stopped.delete(taskId);
     const { cluster } = process;
     const others = [...cluster.processes].filter((other) => other !== process && this.#isVoter(other));
     // Shortly after a connectivity change, the daemon's probe may have missed a member, so only the survivor's data is required.
@@ -389,8 +401,8 @@ export class SimEtcd {
         endpoint.taskId,
         () => {
           const process = this.#running.get(endpoint.taskId);
-          if (process === undefined) throw new Error('connection refused');
-          if (this.frozen.has(endpoint.taskId)) return new Promise<T>(() => undefined);
+          if (process === undefined || this.stopped.has(endpoint.taskId)) throw new Error('connection refused');
+          if (this.frozen.has(endpoint.taskId) || !process.hasJoined) return new Promise<T>(() => undefined);
           return serve(process);
         },
         { timeoutMs, code: 'REGENT_ETCD_UNREACHABLE' },
@@ -423,7 +435,7 @@ export class SimEtcd {
           endpoints.map(({ taskId }) => taskId),
           (taskId): MemberStatus | null => {
             const process = this.#running.get(taskId);
-            if (process === undefined || this.frozen.has(taskId)) return null;
+            if (process?.hasJoined !== true || this.frozen.has(taskId) || this.stopped.has(taskId)) return null;
             return {
               taskId,
               memberId: process.memberId,
@@ -440,6 +452,18 @@ export class SimEtcd {
         ),
       members: (endpoints) => ask(endpoints, (process) => led(process).members),
       membersKnownTo: (endpoint) => ask([endpoint], (process) => process.cluster.members),
+      membersBeforeJoining: async (endpoint) => {
+        const [members = null] = await this.#network.gather(
+          from,
+          [endpoint.taskId],
+          (taskId) => {
+            const process = this.#running.get(taskId);
+            return process?.hasJoined !== false || this.frozen.has(taskId) ? null : process.cluster.members;
+          },
+          700,
+        );
+        return members;
+      },
       addLearner: (endpoints, peerUrl) => ask(endpoints, (process) => this.#addLearner(process, led(process), peerUrl)),
       promote: (endpoints, memberId) => ask(endpoints, (process) => this.#promote(process.taskId, led(process), memberId)),
       remove: (endpoints, memberId) => ask(endpoints, (process) => this.#remove(process, led(process), memberId)),
@@ -669,6 +693,7 @@ export class SimEtcd {
   }
 
   #follow(process: Process, cluster: Cluster): void {
+    process.hasJoined = true;
     process.connectedSinceMs ??= this.#clock.now();
     this.#catchUpLater(process);
     const { term } = cluster;

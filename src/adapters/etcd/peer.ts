@@ -1,12 +1,12 @@
 /**
- * Sends a Raft message to a member as a peer would: a protobuf body in an HTTP request to the peer port (etcd,
- * server/etcdserver/api/rafthttp/http.go; etcd-io/raft, raftpb/raft.proto).
+ * Calls a member over HTTP on its peer port, as another member would (etcd, server/etcdserver/api/rafthttp/http.go and
+ * api/etcdhttp/peer.go; etcd-io/raft, raftpb/raft.proto).
  */
 import protobuf from 'protobufjs/light.js';
 import { Agent, request } from 'undici';
 import { RegentError, errorMessageOf } from '../../domain/errors.ts';
 import type { Leader, MemberStatus } from '../../domain/etcd/leadership.ts';
-import { etcdNameOf, peerUrlOf } from '../../domain/etcd/membership.ts';
+import { etcdNameOf, peerUrlOf, type ListedMember } from '../../domain/etcd/membership.ts';
 import type { EtcdEndpoint } from '../../ports/etcd-cluster.ts';
 import type { TlsAccess } from '../tls/authority.ts';
 
@@ -19,14 +19,43 @@ const version = { 'x-server-version': '3.5.0', 'x-min-cluster-version': '3.0.0' 
 
 const hexadecimal = (id: string): string => BigInt(id).toString(16);
 
+const agentFor = ({ authority, certificate, privateKey }: TlsAccess, { address }: EtcdEndpoint): Agent =>
+  new Agent({ connect: { ca: authority, cert: certificate, key: privateKey, servername: etcdNameOf(address) } });
+
+interface PeerMember {
+  readonly name?: string;
+  readonly peerURLs: readonly string[];
+  readonly clientURLs?: readonly string[];
+  readonly isLearner?: boolean;
+}
+
+/** A member publishes its client URLs through Raft, so it lacks them until it has had a leader. */
+export async function membersBeforeJoining(
+  access: TlsAccess,
+  member: EtcdEndpoint,
+  timeoutMs: number,
+): Promise<readonly ListedMember[] | null> {
+  const agent = agentFor(access, member);
+  const own = peerUrlOf(member.address);
+  try {
+    const { body } = await request(`${own}/members`, { dispatcher: agent, signal: AbortSignal.timeout(timeoutMs) });
+    const members = (await body.json()) as readonly PeerMember[];
+    if (members.length === 0 || members.some(({ peerURLs, clientURLs = [] }) => peerURLs.includes(own) && clientURLs.length > 0))
+      return null;
+    return members.map(({ name = '', peerURLs, isLearner = false }) => ({ id: '', name, peerUrls: peerURLs, isLearner }));
+  } catch {
+    return null;
+  } finally {
+    await agent.destroy();
+  }
+}
+
 /** Sends `MsgTimeoutNow` on behalf of a dead leader. The member accepts it only in that leader's term. */
 export async function callElection(access: TlsAccess, voter: MemberStatus & EtcdEndpoint, deadLeader: Leader): Promise<void> {
   const message = protobuf.Writer.create();
   for (const [field, value] of [timeoutNow, voter.memberId, deadLeader.memberId, deadLeader.raftTerm].entries())
     message.uint32(((field + 1) << 3) | varint).uint64(value);
-  const { authority, certificate, privateKey } = access;
-  const tls = { ca: authority, cert: certificate, key: privateKey, servername: etcdNameOf(voter.address) };
-  const agent = new Agent({ connect: tls });
+  const agent = agentFor(access, voter);
   try {
     const { statusCode, body } = await request(`${peerUrlOf(voter.address)}/raft`, {
       dispatcher: agent,

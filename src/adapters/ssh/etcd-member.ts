@@ -6,7 +6,10 @@ import type { EtcdStart, Node, NodeShell } from '../../ports/node-shell.ts';
 import type { ConnectionPool } from './pool.ts';
 import { script } from './scripts.ts';
 
-type EtcdCommands = Pick<NodeShell, 'startEtcd' | 'rebuildEtcd' | 'readEtcdUsage' | 'listSnapshots' | 'saveSnapshot' | 'restoreSnapshot'>;
+type EtcdCommands = Pick<
+  NodeShell,
+  'startEtcd' | 'rebuildEtcd' | 'hasFailedRebuild' | 'readEtcdUsage' | 'listSnapshots' | 'saveSnapshot' | 'restoreSnapshot'
+>;
 
 /** These paths also appear in the image's `etcdctl` wrapper and in etcd/client.py. */
 export const etcdFiles = {
@@ -16,6 +19,8 @@ export const etcdFiles = {
   password: '/etc/regent/etcd_password',
 } as const;
 
+/** Written by force-new-cluster.sh. */
+const unfinishedRebuild = '/run/regent/rebuild-unfinished';
 const snapshotsKept = 12;
 const python = 'python3 -ISEB /usr/lib/regent/python';
 const mib = 1024 ** 2;
@@ -39,6 +44,11 @@ export function etcdMemberCommands(pool: ConnectionPool, snapshotKey: string): E
 
     async rebuildEtcd(node, signal) {
       return (await pool.run(node, 'forcing a new etcd cluster', script('force-new-cluster'), signal)).trim();
+    },
+
+    async hasFailedRebuild(node, signal) {
+      const status = await pool.run(node, 'checking on the recovery of etcd', `[ ! -e ${unfinishedRebuild} ] || sv status etcd`, signal);
+      return status.startsWith('down:');
     },
 
     async readEtcdUsage(node, signal) {

@@ -50,7 +50,7 @@ export type RecoveryResult =
   | { readonly kind: 'unchanged'; readonly why: string }
   /** The majority is dead, and an operator must accept the possible loss. */
   | { readonly kind: 'unconfirmed'; readonly why: string }
-  /** No voter is left. `taskIds` are the remaining learners, from which etcd cannot force a cluster. */
+  /** No voter is left to force a cluster from. `taskIds` are learners, and members that have never had a leader. */
   | { readonly kind: 'voteless'; readonly taskIds: readonly string[] };
 
 /** The outcome of a recovery that an operator has confirmed, which is never deferred. */
@@ -118,6 +118,11 @@ export function isMajorityDead(listed: readonly ListedMember[], mayLive: readonl
   const voters = listed.filter(({ isLearner }) => !isLearner);
   const left = voters.filter(({ name }) => mayLive.includes(name));
   return left.length > 0 && left.length < quorum(voters.length);
+}
+
+/** Whether enough of these members may still run to elect a leader. */
+export function canElect(listed: readonly ListedMember[], mayLive: readonly string[]): boolean {
+  return canLose(listed, mayLive, []);
 }
 
 /** Smallest number of voters that is a majority of `voters`. */

@@ -89,13 +89,13 @@ export const cluster = setup({
       const reason = required('why' in rebuilt ? rebuilt.why : null, 'the reason why no cluster was forced');
       return reported(createEvent(rebuilt.kind === 'unconfirmed' ? 'quorum.confirmation_needed' : 'quorum.force_deferred', { reason }));
     }),
-    /** Kills the learners that remain after all voters have died. They can never be promoted, and they block a new bootstrap. */
+    /** Kills the learners and the members without a first leader that outlive all others. They block a new bootstrap. */
     killStrandedLearners: enqueueActions(({ context, enqueue }, rebuilt: RecoveryResult) => {
       if (rebuilt.kind !== 'voteless') return;
       for (const taskId of rebuilt.taskIds) {
         const target = containerOf(context, taskId);
         if (target === undefined) continue;
-        enqueue.sendTo(target, { type: 'condemn', why: 'it is a learner, and all voters have died' });
+        enqueue.sendTo(target, { type: 'condemn', why: 'it had not finished joining etcd when all voters died' });
         enqueue.sendTo(target, { type: 'kill.granted' });
       }
     }),

@@ -85,10 +85,19 @@ function cases(makeWorld: () => World): void {
     await assertUnreachable(() => world.etcd.members(members));
   });
 
+  test('an initial member without a first leader answers no client, but tells whom it waits for', async () => {
+    const [first = assert.fail('no member')] = members;
+    assert.equal(await world.until(world.etcd.membersBeforeJoining(first)), null);
+    world.start(first.taskId, first.address, initialCluster(members), 'new');
+    const peers = await retry(async () => (await world.etcd.membersBeforeJoining(first)) ?? assert.fail('it does not respond yet'));
+    assert.deepEqual(peers.map(({ name }) => name).toSorted(), ['m1', 'm2', 'm3']);
+    assert.deepEqual(await world.until(world.etcd.statuses(members, statusTimeoutMs)), []);
+  });
+
   let startedMs = 0;
   test('three initial members become voters with one leader', async () => {
     startedMs = world.nowMs();
-    for (const { taskId, address } of members) world.start(taskId, address, initialCluster(members), 'new');
+    for (const { taskId, address } of members.slice(1)) world.start(taskId, address, initialCluster(members), 'new');
     const leader = await leaderOf(members, 3);
     const voters = await retry(async () => {
       const found = await world.etcd.members(members);
@@ -98,6 +107,8 @@ function cases(makeWorld: () => World): void {
     assert.ok(voters.every(({ isLearner }) => !isLearner));
     assert.ok(voters.some(({ id, name }) => id === leader.memberId && name === leader.taskId));
     assert.deepEqual(voters.find(({ name }) => name === 'm1')?.peerUrls, [peerUrlOf(world.addressOf(1))]);
+    await retry(async () => assert.equal((await world.etcd.statuses(members, statusTimeoutMs)).length, 3));
+    assert.deepEqual(await world.until(Promise.all(members.map((member) => world.etcd.membersBeforeJoining(member)))), [null, null, null]);
   });
 
   test('a write through one member is read through all', () => retry(() => world.etcd.putThroughOneGetThroughAll(members, 'k', 'v')));

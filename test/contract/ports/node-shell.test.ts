@@ -188,9 +188,11 @@ function cases(makeWorld: () => Promise<World>): void {
         () => undefined,
       ),
     );
+    await waitFor('a new daemon sees the failure', () => world.until(world.daemon().hasFailedRebuild(node(), never)));
     world.breakEtcd(false);
     await Promise.all([shell, world.daemon()].map((each) => world.until(each.rebuildEtcd(node(), never))));
     await waitFor('etcd runs', () => world.etcdRuns());
+    assert.equal(await world.until(shell.hasFailedRebuild(node(), never)), false);
   });
 
   test('an etcd snapshot is stored on the share, and restored by its name', async () => {
@@ -377,7 +379,7 @@ async function simulated(): Promise<World> {
     hosts: () => containers.all.get(current)?.hosts ?? '',
     etcdRuns: () => etcd.runs(current),
     freezeEtcd: () => undefined,
-    breakEtcd: () => undefined,
+    breakEtcd: (isBroken) => void (etcd.failsToRebuild = isBroken),
     keepEtcdUp: () => undefined,
     putIntoEtcd: () => undefined,
     readEtcd: () => '',

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { peerUrlOf } from '../../../src/domain/etcd/membership.ts';
+import { quorumLossPolicies } from '../../../src/domain/etcd/quorum-recovery.ts';
 import { isFormed, type ClusterContext } from '../../../src/machines/cluster/context.ts';
 import type { EtcdStart } from '../../../src/ports/node-shell.ts';
 import { loseHost } from '../../../src/sim/faults/hosts.ts';
@@ -76,6 +77,25 @@ test('if most members die after they responded but before the daemon has seen a 
   assert.ok(world.etcd.runs(survivor));
   world.end();
 });
+
+for (const onQuorumLoss of quorumLossPolicies)
+  test(`with on-quorum-loss "${onQuorumLoss}", an initial member that never saw a leader does not block the next daemon`, async () => {
+    const world = new SimWorld({ seed: 1, size: 3, agents: 3, onQuorumLoss });
+    world.etcd.used.add(world.name);
+    world.startDaemon();
+    assert.ok(await world.run(60_000, () => haveAllStarted(world)));
+    const [survivor = '', ...others] = world.containers.living.map(({ taskId }) => taskId);
+    world.killDaemon();
+    for (const taskId of others) world.kill(taskId);
+    world.startDaemon();
+    if (onQuorumLoss === 'ask') {
+      assert.ok(await world.run(60_000, () => world.eventsOf('quorum.lost').length > 0));
+      world.recover();
+    }
+    assert.ok(await world.run(150_000, () => world.isHealthy()), world.violations[0] ?? world.failedCheck() ?? '');
+    assert.equal(world.etcd.runs(survivor), false);
+    world.end();
+  });
 
 test('etcd refuses an initial cluster in which a container has the address of a dead one', () => {
   const { etcd } = new SimWorld({ seed: 1, size: 3, agents: 3 });

@@ -138,3 +138,27 @@ test('recover works if the survivor is lost while a new cluster is being forced 
   for (const { taskId } of world.containers.living.slice(1)) world.kill(taskId);
   await recoverWithout(world, [survivor]);
 });
+
+for (const isDaemonReplaced of [false, true])
+  test(`a recovery that failed on a full disk is resumed by ${isDaemonReplaced ? 'the next' : 'the same'} daemon`, async () => {
+    const world = await healthyWorld('auto');
+    const [survivor = assert.fail('no container'), ...others] = world.containers.living;
+    for (const { taskId } of others) world.kill(taskId);
+    assert.ok(await world.run(60_000, () => world.eventsOf('quorum.lost').length > 0));
+    world.etcd.failsToRebuild = true;
+    world.recover();
+    assert.ok(await world.run(60_000, () => world.eventsOf('quorum.recovery_failed').length > 0));
+    if (isDaemonReplaced) {
+      world.killDaemon();
+      world.startDaemon();
+    }
+    await world.run(90_000);
+    world.etcd.failsToRebuild = false;
+    assert.ok(await world.run(120_000, () => world.isHealthy()), world.violations[0] ?? world.failedCheck() ?? '');
+    assert.deepEqual(
+      world.eventsOf('quorum.forced').map(({ fields }) => fields.taskId),
+      [survivor.taskId],
+    );
+    assert.deepEqual(world.eventsOf('etcd.all_members_lost'), []);
+    world.end();
+  });

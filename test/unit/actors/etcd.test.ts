@@ -6,9 +6,8 @@ import {
   defineGrantLeaseActor,
   defineHandOverActor,
   defineReadStatusesActor,
-  defineRebuildActor,
-  defineRecoverActor,
 } from '../../../src/actors/etcd.actors.ts';
+import { defineRebuildActor, defineRecoverActor } from '../../../src/actors/etcd-recovery.actors.ts';
 import { EtcdOrigin } from '../../../src/actors/etcd-origin.ts';
 import { RegentError } from '../../../src/domain/errors.ts';
 import type { Leader, MemberStatus } from '../../../src/domain/etcd/leadership.ts';
@@ -262,6 +261,7 @@ test('a cluster is never forced from a learner, and learners are reported only i
   const { port } = recordingPort<EtcdCluster>({
     members: () => Promise.reject(new Error('no leader')),
     statuses: () => Promise.resolve([{ ...status('a', '0'), isLearner: true }]),
+    membersBeforeJoining: () => Promise.resolve(null),
   });
   const shell = recordingPort<NodeShell>();
   const rebuilt = (mayLive: readonly string[]): Promise<unknown> =>
@@ -274,5 +274,22 @@ test('a cluster is never forced from a learner, and learners are reported only i
   assert.deepEqual(await recovered(null), voteless, 'the operator has confirmed that the others are dead');
   await assert.rejects(recovered('a'), { code: 'REGENT_NO_VOTE' });
   await assert.rejects(recovered('b'), /b does not answer/, 'naming an unresponsive member does not select another');
-  assert.deepEqual(shell.calls, []);
+  assert.ok(shell.calls.every(([method]) => method === 'hasFailedRebuild'));
+});
+
+test('members without a first leader are given up only if too few are left to elect one, and no other may be running', async () => {
+  const nodes = ['a', 'b'].map((taskId, k) => ({ taskId, address: `10.0.0.${k + 1}` }));
+  const rebuilt = (initial: readonly string[], unjoined: readonly string[]): Promise<unknown> => {
+    const { port } = recordingPort<EtcdCluster>({
+      members: () => Promise.reject(new Error('no leader')),
+      statuses: () => Promise.resolve([]),
+      membersBeforeJoining: ({ taskId }: { taskId: string }) =>
+        Promise.resolve(unjoined.includes(taskId) ? initial.map((name, k) => voter(name, k)) : null),
+    });
+    const input = { endpoints: nodes, policy: 'auto', mayLive: ['a', 'b'] } as const;
+    return ask(defineRebuildActor(port, recordingPort<NodeShell>().port), input) as Promise<unknown>;
+  };
+  assert.deepEqual(await rebuilt(['a', 'b', 'c', 'd', 'e'], ['a', 'b']), { kind: 'voteless', taskIds: ['a', 'b'] });
+  await assert.rejects(rebuilt(['a', 'b', 'c', 'd', 'e'], ['a']), /possibly still running/);
+  await assert.rejects(rebuilt(['a', 'b', 'c'], ['a', 'b']), /possibly still running/);
 });
