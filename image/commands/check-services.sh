@@ -1,6 +1,8 @@
 #!/bin/bash
 # check-services keep|up|down FILE…: checks and repairs sshd and etcd, sets Jupyter's state, and requires each FILE to have content.
 # Prints etcd's CPU wait, if the image can measure it.
+unfinished=/run/regent/rebuild-unfinished
+
 fail() {
   echo "$1" >&2
   exit 1
@@ -18,16 +20,19 @@ is_etcd_healthy() {
   { printf 'GET /health HTTP/1.0\r\n\r\n' >&3 && read -rt 0.5 _ code _ <&3 && [ "$code" = 200 ]; } 3<>/dev/tcp/127.0.0.1/2378
 } 2>/dev/null
 
-# Needs no quorum. A stopped etcd is started, and must pass a later check.
+# Needs no quorum. A stopped etcd is started, and must pass a later check. After a failed recovery it is left to the daemon, because another
+# failed start would end the container, which holds the only copy.
 check_etcd() {
   [ -e /etc/regent/etcd.env ] || return 0
   is_etcd_healthy && return
   if [[ $(sv status etcd) != run:* ]]; then
-    flock -sn /run/regent/rebuilding sv up etcd
+    [ -e $unfinished ] || flock -sn /run/regent/rebuilding sv up etcd
     fail 'etcd did not run'
   fi
   status=$(timeout 4 etcdctl --command-timeout=3s --write-out=json endpoint status 2>/dev/null) || fail 'etcd does not answer'
   [[ $status == *'"leader":'[1-9]* ]] || has_leader=no
+  # The recovery has succeeded after its script gave up.
+  if [ $has_leader = yes ] && [ -e $unfinished ]; then flock -sn /run/regent/rebuilding sh -c "sv up etcd && rm -f $unfinished"; fi
 }
 
 set_jupyter() {

@@ -1,8 +1,9 @@
 /** Actors that recover the cluster etcd after it has lost its quorum. */
 import { RegentError } from '../domain/errors.ts';
 import type { MemberStatus } from '../domain/etcd/leadership.ts';
-import { canElect, isMajorityDead, type ConfirmedRecovery, type ListedMember, type RecoveryResult } from '../domain/etcd/membership.ts';
+import { isMajorityDead, type ConfirmedRecovery, type RecoveryResult } from '../domain/etcd/membership.ts';
 import { whyConfirmationIsNeeded, type OnQuorumLoss } from '../domain/etcd/quorum-recovery.ts';
+import { learnersOf, soleRestartedVoter, votelessOf, type PeerView } from '../domain/etcd/survivors.ts';
 import type { ReachableNode } from '../domain/mesos/observations.ts';
 import type { EtcdCluster } from '../ports/etcd-cluster.ts';
 import type { NodeShell } from '../ports/node-shell.ts';
@@ -33,25 +34,23 @@ export function defineRebuildActor(etcd: EtcdCluster, shell: NodeShell, choice =
         () => false,
       );
       if (hasMajority) return { kind: 'unchanged', why: 'a majority of the members responds' };
-      const statuses = await statusesOfAll(etcd, endpoints);
-      const stopped = await stoppedSurvivorOf(shell, choice.mayBeStopped(endpoints, statuses), signal);
-      if (stopped !== undefined) return forceFrom(stopped, shell, choice, signal);
+      const { statuses, stopped } = await survey(etcd, shell, endpoints, signal);
+      if (stopped !== undefined && choice.mayResume(endpoints, stopped.taskId)) return forceFrom(stopped, shell, choice, signal);
       const survivor = choice.choose(endpoints, statuses);
-      if (survivor === undefined) {
-        const learners = learnersOf(statuses);
-        const stranded = (await unjoinedOf(etcd, endpoints)).filter(({ peers }) => !canElect(peers, mayLive));
-        const voteless = [...new Set([...learners, ...stranded.map(({ taskId }) => taskId)])];
-        const learner = endpoints.find(({ taskId }) => learners.includes(taskId));
-        if (mayLive.length > 0 && mayLive.every((taskId) => voteless.includes(taskId)))
-          return (learner === undefined ? null : await unconfirmed(learner)) ?? { kind: 'voteless', taskIds: voteless };
+      const waiting = survivor === undefined ? await waitingOf(etcd, endpoints) : [];
+      const voteless = votelessOf(statuses, waiting);
+      if (survivor === undefined && mayLive.length > 0 && mayLive.every((taskId) => voteless.includes(taskId))) {
+        const learner = endpoints.find(({ taskId }) => !waiting.some((member) => member.taskId === taskId && !member.hasJoined));
+        return (learner === undefined ? null : await unconfirmed(learner)) ?? { kind: 'voteless', taskIds: voteless };
       }
-      const node = endpoints.find(({ taskId }) => taskId === survivor?.taskId);
+      const restarted = soleRestartedVoter(waiting);
+      const node = endpoints.find(({ taskId }) => taskId === (survivor ?? restarted)?.taskId);
       if (node === undefined)
         throw new RegentError(
           'REGENT_ETCD_UNREACHABLE',
           `no voting member responds; possibly still running: ${mayLive.join(', ') || 'none'}`,
         );
-      if (!isMajorityDead(await etcd.membersKnownTo(node), mayLive))
+      if (!isMajorityDead(restarted?.members ?? (await etcd.membersKnownTo(node)), mayLive))
         return { kind: 'unchanged', why: 'a majority of the members may still be running' };
       const refusal = await unconfirmed(node);
       if (refusal !== null) return refusal;
@@ -69,20 +68,23 @@ export function defineRecoverActor(etcd: EtcdCluster, shell: NodeShell, choice =
     const { endpoints, taskId, areAllMarkedGone = false } = input;
     // A cancelled probe rejects as unreachable, which proves nothing.
     const probe = (node: ReachableNode): Promise<unknown> => shell.listKernels(node, signal).finally(() => signal.throwIfAborted());
-    const [statuses] = await Promise.all([statusesOfAll(etcd, endpoints), choice.abandonUnreachable(endpoints, probe)]);
-    const candidates = taskId === null ? choice.mayBeStopped(endpoints, statuses) : endpoints.filter((node) => node.taskId === taskId);
-    const stopped = await stoppedSurvivorOf(shell, candidates, signal);
-    if (stopped !== undefined) return forceFrom(stopped, shell, choice, signal);
-    const chosen = taskId === null ? choice.choose(endpoints, statuses) : statuses.find((status) => status.taskId === taskId);
-    const learners = learnersOf(statuses);
-    if (taskId !== null && learners.includes(taskId))
+    const [{ statuses, stopped }] = await Promise.all([
+      survey(etcd, shell, endpoints, signal),
+      choice.abandonUnreachable(endpoints, probe),
+    ]);
+    if (stopped !== undefined && (taskId === null ? choice.mayResume(endpoints, stopped.taskId) : taskId === stopped.taskId))
+      return forceFrom(stopped, shell, choice, signal);
+    if (taskId !== null && learnersOf(statuses).includes(taskId))
       throw new RegentError('REGENT_NO_VOTE', `${taskId} is a learner, so etcd cannot be recovered from it`, {
         next: 'Choose another member, or let Regent choose: `./regent recover --yes`.',
       });
-    if (taskId === null && chosen === undefined) {
-      const voteless = [...new Set([...learners, ...(await unjoinedOf(etcd, endpoints)).map((member) => member.taskId)])];
-      if (voteless.length > 0 || areAllMarkedGone) return { kind: 'voteless', taskIds: voteless };
-    }
+    const responding = taskId === null ? choice.choose(endpoints, statuses) : statuses.find((status) => status.taskId === taskId);
+    const waiting = responding === undefined ? await waitingOf(etcd, endpoints) : [];
+    const chosen = responding ?? soleRestartedVoter(waiting.filter((member) => taskId === null || member.taskId === taskId));
+    const voteless = votelessOf(statuses, waiting);
+    const hasData = waiting.some((member) => !voteless.includes(member.taskId));
+    if (taskId === null && chosen === undefined && !hasData && (voteless.length > 0 || areAllMarkedGone))
+      return { kind: 'voteless', taskIds: voteless };
     const node = endpoints.find((endpoint) => endpoint.taskId === chosen?.taskId);
     if (node === undefined)
       throw new RegentError(
@@ -106,30 +108,26 @@ async function statusesOfAll(etcd: EtcdCluster, endpoints: readonly ReachableNod
   }
 }
 
-function learnersOf(statuses: readonly MemberStatus[]): readonly string[] {
-  return statuses.filter(({ isLearner }) => isLearner).map(({ taskId }) => taskId);
-}
-
 /**
- * Finds the members that wait for their first leader, each with the members that it knows. They answer no client and hold no user's write,
- * so they are no survivors.
+ * Collects the members' statuses, and finds the member that a failed recovery has left stopped. That recovery was authorized, so repeating
+ * it needs no confirmation.
  */
-async function unjoinedOf(
+async function survey(
   etcd: EtcdCluster,
+  shell: NodeShell,
   endpoints: readonly ReachableNode[],
-): Promise<readonly { readonly taskId: string; readonly peers: readonly ListedMember[] }[]> {
-  const found = await Promise.all(endpoints.map(async (node) => ({ taskId: node.taskId, peers: await etcd.membersBeforeJoining(node) })));
-  return found.flatMap(({ taskId, peers }) => (peers === null ? [] : [{ taskId, peers }]));
+  signal: AbortSignal,
+): Promise<{ readonly statuses: readonly MemberStatus[]; readonly stopped: ReachableNode | undefined }> {
+  const [statuses, isStopped] = await Promise.all([
+    statusesOfAll(etcd, endpoints),
+    Promise.all(endpoints.map((node) => shell.hasFailedRebuild(node, signal).catch(() => false))),
+  ]);
+  return { statuses, stopped: endpoints.find((_, k) => isStopped[k]) };
 }
 
-/** Finds the member that a failed recovery has left stopped. That recovery was authorized, so repeating it needs no confirmation. */
-async function stoppedSurvivorOf(
-  shell: NodeShell,
-  candidates: readonly ReachableNode[],
-  signal: AbortSignal,
-): Promise<ReachableNode | undefined> {
-  const isStopped = await Promise.all(candidates.map((node) => shell.hasFailedRebuild(node, signal).catch(() => false)));
-  return candidates.find((_, k) => isStopped[k]);
+/** Asks on the peer port, because a member serves no client until its process has had a leader. */
+async function waitingOf(etcd: EtcdCluster, endpoints: readonly ReachableNode[]): Promise<readonly PeerView[]> {
+  return (await Promise.all(endpoints.map((node) => etcd.peerView(node)))).filter((view) => view !== null);
 }
 
 async function forceFrom(node: ReachableNode, shell: NodeShell, choice: SurvivorChoice, signal: AbortSignal): Promise<ConfirmedRecovery> {

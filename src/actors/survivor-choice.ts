@@ -17,10 +17,9 @@ export class SurvivorChoice {
     return earlier !== undefined && earlier.leaderId === earlier.memberId ? earlier : mostAdvanced(statuses);
   }
 
-  /** The silent members that a failed recovery may have stopped: this daemon's choice, or any if no voter responds. */
-  mayBeStopped(endpoints: readonly ReachableNode[], statuses: readonly MemberStatus[]): readonly ReachableNode[] {
-    const silent = endpoints.filter((node) => !statuses.some(({ taskId }) => taskId === node.taskId));
-    return mostAdvanced(statuses) === undefined ? silent : silent.filter(({ taskId }) => taskId === this.#unfinished);
+  /** Whether a failed recovery of this member may be repeated, which it may not while another member may still be recovering. */
+  mayResume(endpoints: readonly ReachableNode[], taskId: string): boolean {
+    return taskId === this.#unfinished || !endpoints.some((node) => node.taskId === this.#unfinished);
   }
 
   /**

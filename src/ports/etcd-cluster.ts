@@ -1,5 +1,6 @@
 import type { Leader, MemberStatus } from '../domain/etcd/leadership.ts';
 import type { ListedMember } from '../domain/etcd/membership.ts';
+import type { PeerView } from '../domain/etcd/survivors.ts';
 import type { ServingLease } from '../domain/jupyter/right-to-serve.ts';
 
 /** The address of a container's etcd. */
@@ -27,11 +28,8 @@ export interface EtcdCluster {
   members(endpoints: readonly EtcdEndpoint[]): Promise<readonly ListedMember[]>;
   /** Lists the members from one endpoint's local state, which is stale if that member is partitioned. */
   membersKnownTo(endpoint: EtcdEndpoint): Promise<readonly ListedMember[]>;
-  /**
-   * Lists the members from the local state of one that still waits for its first leader, without ids. Until then, it serves no client.
-   * Resolves to `null` if it has had a leader or does not respond.
-   */
-  membersBeforeJoining(endpoint: EtcdEndpoint): Promise<readonly ListedMember[] | null>;
+  /** Asks a member on its peer port. Resolves to `null` if it does not respond. */
+  peerView(endpoint: EtcdEndpoint): Promise<PeerView | null>;
   addLearner(endpoints: readonly EtcdEndpoint[], peerUrl: string): Promise<void>;
   promote(endpoints: readonly EtcdEndpoint[], memberId: string): Promise<void>;
   remove(endpoints: readonly EtcdEndpoint[], memberId: string): Promise<void>;
@@ -62,12 +60,4 @@ export interface EtcdCluster {
 }
 
 /** The methods that a daemon may call without its lease. All others are fenced. */
-export const unfencedEtcdMethods = [
-  'statuses',
-  'members',
-  'membersKnownTo',
-  'membersBeforeJoining',
-  'readRight',
-  'forget',
-  'close',
-] as const;
+export const unfencedEtcdMethods = ['statuses', 'members', 'membersKnownTo', 'peerView', 'readRight', 'forget', 'close'] as const;

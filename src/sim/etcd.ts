@@ -8,6 +8,7 @@
 import { RegentError } from '../domain/errors.ts';
 import type { MemberStatus } from '../domain/etcd/leadership.ts';
 import { peerUrlOf, quorum, type ListedMember } from '../domain/etcd/membership.ts';
+import type { PeerView } from '../domain/etcd/survivors.ts';
 import type { ServingLease } from '../domain/jupyter/right-to-serve.ts';
 import type { EtcdCluster, EtcdEndpoint } from '../ports/etcd-cluster.ts';
 import type { EtcdStart } from '../ports/node-shell.ts';
@@ -452,17 +453,13 @@ export class SimEtcd {
         ),
       members: (endpoints) => ask(endpoints, (process) => led(process).members),
       membersKnownTo: (endpoint) => ask([endpoint], (process) => process.cluster.members),
-      membersBeforeJoining: async (endpoint) => {
-        const [members = null] = await this.#network.gather(
-          from,
-          [endpoint.taskId],
-          (taskId) => {
-            const process = this.#running.get(taskId);
-            return process?.hasJoined !== false || this.frozen.has(taskId) ? null : process.cluster.members;
-          },
-          700,
-        );
-        return members;
+      peerView: async (endpoint) => {
+        const viewOf = (taskId: Place): PeerView | null => {
+          const process = this.#running.get(taskId);
+          if (process === undefined || this.frozen.has(taskId) || this.stopped.has(taskId)) return null;
+          return { taskId, hasJoined: process.hasJoined, members: process.cluster.members };
+        };
+        return (await this.#network.gather(from, [endpoint.taskId], viewOf, 700))[0] ?? null;
       },
       addLearner: (endpoints, peerUrl) => ask(endpoints, (process) => this.#addLearner(process, led(process), peerUrl)),
       promote: (endpoints, memberId) => ask(endpoints, (process) => this.#promote(process.taskId, led(process), memberId)),

@@ -8,7 +8,7 @@ import { unstretched } from '../../domain/monitoring/host-load.ts';
 import type { EtcdCluster, EtcdEndpoint } from '../../ports/etcd-cluster.ts';
 import type { EtcdAuthority } from './authority.ts';
 import { EtcdClients } from './clients.ts';
-import { callElection, membersBeforeJoining } from './peer.ts';
+import { callElection, peerView } from './peer.ts';
 import { StatusClient } from './status-client.ts';
 
 /** The TTL of a probe's key in seconds, longer than any probe takes. */
@@ -73,7 +73,7 @@ export function createEtcdCluster(members: Pick<EtcdAuthority, 'issueClient'>, s
 
     membersKnownTo: (endpoint) => list([endpoint], false),
 
-    membersBeforeJoining: (endpoint) => membersBeforeJoining(clients.access, endpoint, stretch(membershipTimeoutMs)),
+    peerView: (endpoint) => peerView(clients.access, endpoint, stretch(membershipTimeoutMs)),
 
     async addLearner(endpoints, peerUrl) {
       await tryEndpoints(endpoints, (client) => client.cluster.memberAdd({ peerURLs: [peerUrl], isLearner: true }, shortDeadline()));

@@ -6,7 +6,8 @@ import protobuf from 'protobufjs/light.js';
 import { Agent, request } from 'undici';
 import { RegentError, errorMessageOf } from '../../domain/errors.ts';
 import type { Leader, MemberStatus } from '../../domain/etcd/leadership.ts';
-import { etcdNameOf, peerUrlOf, type ListedMember } from '../../domain/etcd/membership.ts';
+import { etcdNameOf, peerUrlOf } from '../../domain/etcd/membership.ts';
+import type { PeerView } from '../../domain/etcd/survivors.ts';
 import type { EtcdEndpoint } from '../../ports/etcd-cluster.ts';
 import type { TlsAccess } from '../tls/authority.ts';
 
@@ -14,13 +15,17 @@ import type { TlsAccess } from '../tls/authority.ts';
 const timeoutNow = 14;
 const varint = 0;
 const requestTimeoutMs = 400;
+const maxResponseBytes = 64 * 1024;
 /** Members refuse peers of another major version. */
 const version = { 'x-server-version': '3.5.0', 'x-min-cluster-version': '3.0.0' };
 
 const hexadecimal = (id: string): string => BigInt(id).toString(16);
 
 const agentFor = ({ authority, certificate, privateKey }: TlsAccess, { address }: EtcdEndpoint): Agent =>
-  new Agent({ connect: { ca: authority, cert: certificate, key: privateKey, servername: etcdNameOf(address) } });
+  new Agent({
+    maxResponseSize: maxResponseBytes,
+    connect: { ca: authority, cert: certificate, key: privateKey, servername: etcdNameOf(address) },
+  });
 
 interface PeerMember {
   readonly name?: string;
@@ -30,19 +35,17 @@ interface PeerMember {
 }
 
 /** A member publishes its client URLs through Raft, so it lacks them until it has had a leader. */
-export async function membersBeforeJoining(
-  access: TlsAccess,
-  member: EtcdEndpoint,
-  timeoutMs: number,
-): Promise<readonly ListedMember[] | null> {
+export async function peerView(access: TlsAccess, member: EtcdEndpoint, timeoutMs: number): Promise<PeerView | null> {
   const agent = agentFor(access, member);
   const own = peerUrlOf(member.address);
   try {
     const { body } = await request(`${own}/members`, { dispatcher: agent, signal: AbortSignal.timeout(timeoutMs) });
     const members = (await body.json()) as readonly PeerMember[];
-    if (members.length === 0 || members.some(({ peerURLs, clientURLs = [] }) => peerURLs.includes(own) && clientURLs.length > 0))
-      return null;
-    return members.map(({ name = '', peerURLs, isLearner = false }) => ({ id: '', name, peerUrls: peerURLs, isLearner }));
+    return {
+      taskId: member.taskId,
+      hasJoined: members.some(({ peerURLs, clientURLs = [] }) => peerURLs.includes(own) && clientURLs.length > 0),
+      members: members.map(({ name = '', peerURLs, isLearner = false }) => ({ id: '', name, peerUrls: peerURLs, isLearner })),
+    };
   } catch {
     return null;
   } finally {

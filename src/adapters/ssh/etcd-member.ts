@@ -21,6 +21,8 @@ export const etcdFiles = {
 
 /** Written by force-new-cluster.sh. */
 const unfinishedRebuild = '/run/regent/rebuild-unfinished';
+/** No longer than a recovery polls a silent member anyway, so that a lost host does not delay it. */
+const rebuildProbeMs = 4_000;
 const snapshotsKept = 12;
 const python = 'python3 -ISEB /usr/lib/regent/python';
 const mib = 1024 ** 2;
@@ -47,7 +49,9 @@ export function etcdMemberCommands(pool: ConnectionPool, snapshotKey: string): E
     },
 
     async hasFailedRebuild(node, signal) {
-      const status = await pool.run(node, 'checking on the recovery of etcd', `[ ! -e ${unfinishedRebuild} ] || sv status etcd`, signal);
+      const command = `[ ! -e ${unfinishedRebuild} ] || sv status etcd`;
+      const deadline = AbortSignal.any([signal, AbortSignal.timeout(rebuildProbeMs)]);
+      const status = await pool.run(node, 'checking on the recovery of etcd', command, deadline);
       return status.startsWith('down:');
     },
 

@@ -120,11 +120,6 @@ export function isMajorityDead(listed: readonly ListedMember[], mayLive: readonl
   return left.length > 0 && left.length < quorum(voters.length);
 }
 
-/** Whether enough of these members may still run to elect a leader. */
-export function canElect(listed: readonly ListedMember[], mayLive: readonly string[]): boolean {
-  return canLose(listed, mayLive, []);
-}
-
 /** Smallest number of voters that is a majority of `voters`. */
 export function quorum(voters: number): number {
   return Math.floor(voters / 2) + 1;

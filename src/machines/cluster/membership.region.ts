@@ -20,9 +20,9 @@ const reportComplete = {
   params: ({ context }: { context: ClusterContext }) => createEvent('etcd.complete', { size: votersOf(context) }),
 } as const;
 
-const hasOnlyLearners = ({ event }: { event: { output: RecoveryResult } }): boolean => event.output.kind === 'voteless';
-const killStrandedLearners = {
-  type: 'killStrandedLearners',
+const hasNoSurvivor = ({ event }: { event: { output: RecoveryResult } }): boolean => event.output.kind === 'voteless';
+const killStrandedMembers = {
+  type: 'killStrandedMembers',
   params: ({ event }: { event: { output: RecoveryResult } }) => event.output,
 } as const;
 
@@ -59,7 +59,7 @@ export const membership = chart.createStateConfig({
                 target: 'rebuilt',
                 actions: { type: 'reportForced', params: ({ event }) => event.output },
               },
-              { guard: hasOnlyLearners, target: 'askingAgain', actions: killStrandedLearners },
+              { guard: hasNoSurvivor, target: 'askingAgain', actions: killStrandedMembers },
               {
                 guard: ({ event }) => event.output.kind === 'unconfirmed',
                 target: '#cluster.serving.membership.quorumLost',
@@ -111,7 +111,7 @@ export const membership = chart.createStateConfig({
                 target: '#cluster.serving.membership.rebuilding.rebuilt',
                 actions: { type: 'reportForced', params: ({ event }) => event.output },
               },
-              { target: 'waiting', actions: killStrandedLearners },
+              { target: 'waiting', actions: killStrandedMembers },
             ],
             onError: { target: 'waiting', actions: reportError('quorum.force_failed') },
           },
@@ -134,7 +134,7 @@ export const membership = chart.createStateConfig({
               };
             },
             onDone: [
-              { guard: hasOnlyLearners, target: 'waiting', actions: [killStrandedLearners, 'confirmMarkedGone'] },
+              { guard: hasNoSurvivor, target: 'waiting', actions: [killStrandedMembers, 'confirmMarkedGone'] },
               {
                 target: '#cluster.serving.membership.rebuilding.rebuilt',
                 actions: { type: 'reportRecovered', params: ({ event }) => event.output },

@@ -90,12 +90,12 @@ export const cluster = setup({
       return reported(createEvent(rebuilt.kind === 'unconfirmed' ? 'quorum.confirmation_needed' : 'quorum.force_deferred', { reason }));
     }),
     /** Kills the learners and the members without a first leader that outlive all others. They block a new bootstrap. */
-    killStrandedLearners: enqueueActions(({ context, enqueue }, rebuilt: RecoveryResult) => {
+    killStrandedMembers: enqueueActions(({ context, enqueue }, rebuilt: RecoveryResult) => {
       if (rebuilt.kind !== 'voteless') return;
       for (const taskId of rebuilt.taskIds) {
         const target = containerOf(context, taskId);
         if (target === undefined) continue;
-        enqueue.sendTo(target, { type: 'condemn', why: 'it had not finished joining etcd when all voters died' });
+        enqueue.sendTo(target, { type: 'condemn', why: 'it is a learner or never had a leader, and the other members have died' });
         enqueue.sendTo(target, { type: 'kill.granted' });
       }
     }),

@@ -87,9 +87,12 @@ function cases(makeWorld: () => World): void {
 
   test('an initial member without a first leader answers no client, but tells whom it waits for', async () => {
     const [first = assert.fail('no member')] = members;
-    assert.equal(await world.until(world.etcd.membersBeforeJoining(first)), null);
+    assert.equal(await world.until(world.etcd.peerView(first)), null);
     world.start(first.taskId, first.address, initialCluster(members), 'new');
-    const peers = await retry(async () => (await world.etcd.membersBeforeJoining(first)) ?? assert.fail('it does not respond yet'));
+    const { hasJoined, members: peers } = await retry(
+      async () => (await world.etcd.peerView(first)) ?? assert.fail('it does not respond yet'),
+    );
+    assert.equal(hasJoined, false);
     assert.deepEqual(peers.map(({ name }) => name).toSorted(), ['m1', 'm2', 'm3']);
     assert.deepEqual(await world.until(world.etcd.statuses(members, statusTimeoutMs)), []);
   });
@@ -108,7 +111,7 @@ function cases(makeWorld: () => World): void {
     assert.ok(voters.some(({ id, name }) => id === leader.memberId && name === leader.taskId));
     assert.deepEqual(voters.find(({ name }) => name === 'm1')?.peerUrls, [peerUrlOf(world.addressOf(1))]);
     await retry(async () => assert.equal((await world.etcd.statuses(members, statusTimeoutMs)).length, 3));
-    assert.deepEqual(await world.until(Promise.all(members.map((member) => world.etcd.membersBeforeJoining(member)))), [null, null, null]);
+    for (const member of members) await retry(async () => assert.equal((await world.etcd.peerView(member))?.hasJoined, true));
   });
 
   test('a write through one member is read through all', () => retry(() => world.etcd.putThroughOneGetThroughAll(members, 'k', 'v')));

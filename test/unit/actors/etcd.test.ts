@@ -220,7 +220,7 @@ test('a new cluster is forced from the most up-to-date member, and only if the m
     const { kind } = (await ask(defineRebuildActor(port, shell.port), { endpoints: left, policy: 'accept-loss', mayLive })) as {
       readonly kind: string;
     };
-    return [kind, ...shell.calls];
+    return [kind, ...shell.calls.filter(([method]) => method === 'rebuildEtcd')];
   };
   const noLeader = (): Promise<unknown> => Promise.reject(new Error('no leader'));
   assert.deepEqual(await rebuilt(noLeader, ['a', 'b']), ['alone', ['rebuildEtcd', left[1]]]);
@@ -261,7 +261,7 @@ test('a cluster is never forced from a learner, and learners are reported only i
   const { port } = recordingPort<EtcdCluster>({
     members: () => Promise.reject(new Error('no leader')),
     statuses: () => Promise.resolve([{ ...status('a', '0'), isLearner: true }]),
-    membersBeforeJoining: () => Promise.resolve(null),
+    peerView: () => Promise.resolve(null),
   });
   const shell = recordingPort<NodeShell>();
   const rebuilt = (mayLive: readonly string[]): Promise<unknown> =>
@@ -277,14 +277,49 @@ test('a cluster is never forced from a learner, and learners are reported only i
   assert.ok(shell.calls.every(([method]) => method === 'hasFailedRebuild'));
 });
 
+test('a voter that restarted without a quorum is a survivor, and a recovered member that has no leader yet is not given up', async () => {
+  const node = { taskId: 'a', address: '10.0.0.1' };
+  const portWith = (hasJoined: boolean, names: readonly string[]) =>
+    recordingPort<EtcdCluster>({
+      members: () => Promise.reject(new Error('no leader')),
+      statuses: () => Promise.resolve([]),
+      peerView: () => Promise.resolve({ taskId: 'a', hasJoined, members: names.map((name, k) => voter(name, k)) }),
+    }).port;
+  const { port: shell } = recordingPort<NodeShell>();
+  const restarted = portWith(true, ['a', 'b', 'c']);
+  const rebuilt = (policy: 'ask' | 'accept-loss', mayLive: readonly string[]) =>
+    ask(defineRebuildActor(restarted, shell), { endpoints: [node], policy, mayLive });
+  assert.partialDeepStrictEqual(await rebuilt('accept-loss', ['a']), { kind: 'alone', taskId: 'a' });
+  assert.partialDeepStrictEqual(await rebuilt('accept-loss', ['a', 'b']), { kind: 'unchanged' });
+  assert.partialDeepStrictEqual(await rebuilt('ask', ['a']), { kind: 'unconfirmed' });
+  for (const taskId of [null, 'a'])
+    assert.partialDeepStrictEqual(await ask(defineRecoverActor(restarted, shell), { endpoints: [node], taskId }), { kind: 'alone' });
+  await assert.rejects(ask(defineRecoverActor(portWith(false, ['a']), shell), { endpoints: [node], taskId: null }), /no voting member/);
+});
+
+test('a failed recovery is resumed in preference to a responding voter, but not while another is unfinished', async () => {
+  const nodes = ['a', 'b'].map((taskId, k) => ({ taskId, address: `10.0.0.${k + 1}` }));
+  let statuses = [status('b', '0')];
+  const { port } = recordingPort<EtcdCluster>({ statuses: () => Promise.resolve(statuses) });
+  const { port: shell } = recordingPort<NodeShell>({
+    hasFailedRebuild: ({ taskId }: { taskId: string }) => Promise.resolve(taskId === 'a'),
+    rebuildEtcd: ({ taskId }: { taskId: string }) => (taskId === 'a' ? Promise.resolve('7') : Promise.reject(new Error('too slow'))),
+  });
+  const actor = defineRecoverActor(port, shell);
+  assert.partialDeepStrictEqual(await ask(actor, { endpoints: nodes, taskId: null }), { taskId: 'a' });
+  await assert.rejects(ask(actor, { endpoints: nodes, taskId: 'b' }), /too slow/);
+  statuses = [];
+  await assert.rejects(ask(actor, { endpoints: nodes, taskId: null }), /recovery of b is unfinished/);
+});
+
 test('members without a first leader are given up only if too few are left to elect one, and no other may be running', async () => {
   const nodes = ['a', 'b'].map((taskId, k) => ({ taskId, address: `10.0.0.${k + 1}` }));
   const rebuilt = (initial: readonly string[], unjoined: readonly string[]): Promise<unknown> => {
     const { port } = recordingPort<EtcdCluster>({
       members: () => Promise.reject(new Error('no leader')),
       statuses: () => Promise.resolve([]),
-      membersBeforeJoining: ({ taskId }: { taskId: string }) =>
-        Promise.resolve(unjoined.includes(taskId) ? initial.map((name, k) => voter(name, k)) : null),
+      peerView: ({ taskId }: { taskId: string }) =>
+        Promise.resolve(unjoined.includes(taskId) ? { taskId, hasJoined: false, members: initial.map((name, k) => voter(name, k)) } : null),
     });
     const input = { endpoints: nodes, policy: 'auto', mayLive: ['a', 'b'] } as const;
     return ask(defineRebuildActor(port, recordingPort<NodeShell>().port), input) as Promise<unknown>;

@@ -113,7 +113,7 @@ export class FakeCluster {
         promote: notImplemented,
         remove: notImplemented,
         membersKnownTo: notImplemented,
-        membersBeforeJoining: notImplemented,
+        peerView: notImplemented,
         readRight: notImplemented,
         giveRight: notImplemented,
         callElection: notImplemented,
