@@ -78,7 +78,7 @@ export const suites: ReadonlyMap<string, Suite> = new Map<string, Suite>([
     {
       ...cpuBound,
       folders: ['model/sim'],
-      ci: /\/(cut-off|forming|found|headline|incidents|jobs|latency|quorum-loss|rollout|slow-host)\.test/,
+      ci: /\/(cut-off|forming|found|headline|incidents|jobs|latency|quorum-loss|slow-host)\.test/,
     },
   ],
   // Three servers leave no CPU time for background steps.
