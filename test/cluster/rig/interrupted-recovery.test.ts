@@ -1,0 +1,53 @@
+/** Recoveries of etcd that a second failure interrupts, as a full disk does, while the daemon is replaced too. */
+import assert from 'node:assert/strict';
+import { after, before, test } from 'node:test';
+import { setTimeout as delay } from 'node:timers/promises';
+import { limits } from '../../../src/machines/limits.ts';
+import { readStatusOf } from '../../../src/targets/local/access/api.ts';
+import { until } from '../../support/deadline.ts';
+import { asRoot, docker, eventually, exec, idOf, members, put, read, succeeds } from './lifecycle/etcd-client.ts';
+import { name, regent, removeCluster, startCluster, tryRegent } from './test-cluster.ts';
+
+before(() => startCluster(['--standby', 'cold']));
+after(removeCluster);
+
+test('the survivor of a failed recovery is kept, and the next daemon resumes it', async () => {
+  const [survivor = '', ...killed] = (await members()).map(idOf);
+  await put('unsaved', 'kept');
+  await asRoot('chmod 644 /usr/bin/etcd', survivor);
+  await succeeds(docker('kill', ...killed));
+  await eventually('the daemon asks', async () => (await readStatusOf(name)).state.includes('quorumLost'));
+  assert.notEqual((await tryRegent('recover', '--yes')).exitCode, 0);
+  process.kill((await readStatusOf(name)).pid, 'SIGKILL');
+  // The fault lasts for two health checks.
+  await delay(2 * limits.healthCheckEveryMs);
+  await asRoot('chmod 755 /usr/bin/etcd', survivor);
+  await members(killed);
+  assert.equal(await read('unsaved'), 'kept');
+});
+
+test('an initial member whose peers die before the first election does not block the next daemon', async () => {
+  await put('saved', 'kept');
+  await regent('snapshot');
+  const killed = (await members()).map(idOf);
+  const { pid } = await readStatusOf(name);
+  await succeeds(docker('kill', ...killed));
+  // The bootstrap waits for all three, so the first two are changed before their etcd starts.
+  const started: string[] = [];
+  while (started.length < 3) {
+    const isNew = (id: string): boolean => id !== '' && ![...killed, ...started].includes(id);
+    const id = await until(
+      'a container starts',
+      async () => (await succeeds(docker('ps', '-q', '--no-trunc'))).split('\n').find(isNew),
+      120_000,
+    );
+    if (started.push(id) < 3) await asRoot(String.raw`printf '#!/bin/sh\nexec sleep 600\n' > /usr/bin/etcd`, id);
+  }
+  const [lonely = ''] = started.splice(2);
+  await eventually('its etcd listens', async () => (await exec('root', 'ss -Hltn sport = :2380 | grep -q .', lonely)).exitCode === 0);
+  process.kill(pid, 'SIGSTOP');
+  await succeeds(docker('kill', ...started));
+  process.kill(pid, 'SIGKILL');
+  await members([...killed, ...started, lonely]);
+  assert.equal(await read('saved'), 'kept');
+});
