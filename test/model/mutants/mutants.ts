@@ -1239,8 +1239,8 @@ export const mutants: readonly Mutant[] = [
     'adapters/store/daemon-lock',
     'charge-to-the-end',
     'a daemon acts until the very last moment of its lease',
-    'performance.now() < aliveUntilMs - heldTtlSeconds * 100',
-    'performance.now() < aliveUntilMs + heldTtlSeconds * 100',
+    'performance.now() < heldUntilMs() - heldTtlSeconds * 100',
+    'performance.now() < heldUntilMs() + heldTtlSeconds * 100',
   ),
   outward(
     'adapters/store/daemon-lock',

@@ -24,6 +24,7 @@ const mapped: Readonly<Record<string, readonly string[]>> = {
   'machines/jobs': ['model/sim/jobs'],
   'actors/job': ['model/sim/jobs'],
   'actors/etcd': ['model/sim/etcd-clients'],
+  'actors/etcd-recovery': ['model/sim/quorum-loss'],
   'domain/events': ['unit/domain/events/events', 'unit/machines/cluster'],
   'domain/settings': ['unit/domain/settings/settings', 'unit/machines/cluster'],
   'domain/egress': ['unit/domain/egress/egress', 'unit/config/config-input'],

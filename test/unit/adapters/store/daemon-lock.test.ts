@@ -44,6 +44,7 @@ function daemon(t: TestContext, holder: string | null = null) {
     endpoints: [],
     key: { daemon: 'daemon', format: 'format' },
     leaseTtlSeconds: 6,
+    firstTtlSeconds: 6,
     checkFormat: () => Promise.resolve(assert.ok((seen.formatChecks += 1) < 10, 'endless attempts')),
     unreachable: (error: Error) => assert.fail(error),
   } as unknown as StoreConnection);
