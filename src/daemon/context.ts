@@ -10,6 +10,7 @@ import type { Inspection } from './inspector.ts';
 import type { Scheduler } from './jobs/scheduler.ts';
 import type { DaemonLog } from './log.ts';
 import type { DaemonSettings } from './settings.ts';
+import type { StoredNode } from './stored-nodes.ts';
 
 /** What a feature can use of the daemon. */
 export interface DaemonContext extends FeaturePorts, DaemonLog, EventLog, Inspection {
@@ -20,6 +21,8 @@ export interface DaemonContext extends FeaturePorts, DaemonLog, EventLog, Inspec
   readonly scheduler: Scheduler;
   /** The containers that have an address. */
   readonly nodes: () => readonly Node[];
+  /** The containers according to the store, which is also current while the cluster is paused. */
+  readonly storedNodes: () => Promise<readonly StoredNode[]>;
   readonly status: () => ClusterStatus;
   /** Adds fields to every status. */
   readonly extendStatus: (fields: () => Partial<ClusterStatus>) => void;

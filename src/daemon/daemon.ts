@@ -17,6 +17,7 @@ import { Scheduler } from './jobs/scheduler.ts';
 import { createLog } from './log.ts';
 import { daemonSettings, type GivenSettings } from './settings.ts';
 import { statusOf } from './status.ts';
+import { storedNodesReader } from './stored-nodes.ts';
 
 type Hook = () => unknown;
 
@@ -60,6 +61,7 @@ export async function runDaemon(given: GivenSettings, extraFeatures: readonly Fe
     accounts: new Accounts(fencedLoginStore(settings, adapters.store), settings, adapters.secrets),
     scheduler: new Scheduler(actor),
     nodes: () => Object.values(daemon.facts().containers).flatMap(({ taskId, address }) => (address === null ? [] : { taskId, address })),
+    storedNodes: storedNodesReader(settings),
     status: () => statusFields.reduce<ClusterStatus>((status, fields) => ({ ...status, ...fields() }), statusOf(daemon)),
     extendStatus: (fields) => void statusFields.push(fields),
     collectors: new Map(),

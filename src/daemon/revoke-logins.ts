@@ -27,7 +27,14 @@ export async function revokeLogins({ tokens, shell, readNodes, timeoutMs = 30_00
       next: 'Nothing was changed. Move the cluster to the current image, then repeat the command.',
     });
   await tokens.rotate();
+  await deliverToken({ shell, readNodes, timeoutMs });
+}
 
+/**
+ * Installs the current token in the containers. Jupyter disconnects all clients when it loads a new one.
+ * @throws {RegentError} `REGENT_ROTATION_PENDING` unless the routed Jupyter confirms it in time
+ */
+export async function deliverToken({ shell, readNodes, timeoutMs }: Required<Omit<RevocationOptions, 'tokens'>>): Promise<void> {
   const updated = new Set<string>();
   const update = async (node: StoredNode): Promise<void> => {
     try {

@@ -3,7 +3,7 @@ import { createClusterStore } from '../adapters/store/cluster-store.ts';
 import { infraEtcdFrom } from '../adapters/store/infra-etcd.ts';
 import { hostOf } from '../domain/jupyter/jupyter-route.ts';
 import type { Node } from '../ports/node-shell.ts';
-import type { DaemonContext } from './context.ts';
+import type { DaemonSettings } from './settings.ts';
 
 export interface StoredNode extends Node {
   readonly slot: number;
@@ -12,7 +12,7 @@ export interface StoredNode extends Node {
   readonly isRouted: boolean;
 }
 
-export function storedNodesReader(settings: DaemonContext['settings']): () => Promise<readonly StoredNode[]> {
+export function storedNodesReader(settings: DaemonSettings): () => Promise<readonly StoredNode[]> {
   // A load through the daemon's own store would reset its record of what it has written.
   const store = createClusterStore({
     endpoints: infraEtcdFrom(settings.infraEtcd, settings),

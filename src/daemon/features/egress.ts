@@ -10,7 +10,7 @@ import { Queues } from '../../domain/queues.ts';
 import type { Node } from '../../ports/node-shell.ts';
 import type { Feature } from '../context.ts';
 import { egressInEffect, type DaemonSettings } from '../settings.ts';
-import { storedNodesReader, type StoredNode } from '../stored-nodes.ts';
+import type { StoredNode } from '../stored-nodes.ts';
 import { onSnapshot } from '../cluster-logic.ts';
 import { laggingHosts, publishPolicy } from '../../adapters/egress/channel.ts';
 import { withoutOwnPorts, type Listeners } from '../../domain/settings/host-ports.ts';
@@ -36,14 +36,13 @@ export function egress(
   readClosed: (settings: DaemonSettings) => Promise<readonly string[]>,
   neighbours: () => readonly Listeners[] = () => [],
 ): Feature {
-  return ({ settings, actor, store, authority, shell, nodes, openCalico, emit, afterApply, onStop }) => {
+  return ({ settings, actor, store, authority, shell, nodes, storedNodes, openCalico, emit, afterApply, onStop }) => {
     const entries = (): readonly string[] => egressInEffect(settings, actor.getSnapshot().context.orders);
-    let readStored: ReturnType<typeof storedNodesReader> | undefined;
     let stored: readonly StoredNode[] = [];
     /** Returns the containers with their host keys. Reads the store when the containers change, and during a pause. */
     const readNodes = async (): Promise<readonly StoredNode[]> => {
       const isCurrent = actor.getSnapshot().hasTag('serving') && keyOf(stored) === keyOf(nodes());
-      if (!isCurrent) stored = await (readStored ??= storedNodesReader(settings))();
+      if (!isCurrent) stored = await storedNodes();
       return stored;
     };
     const channel = settings.egressMode === 'routed' ? openCalico() : null;

@@ -1,5 +1,6 @@
 /** Publishes the login settings to the gateways, logs their events, and serves the API for users. */
 import { setTimeout as delay } from 'node:timers/promises';
+import type { TokenCommands } from '../../adapters/ssh/jupyter-token.ts';
 import { digestOf, randomSecret } from '../../adapters/store/login-key.ts';
 import { rotateLoginKey } from '../../api/routes/keys.ts';
 import { addUser, forgetGateway, listUsers, removeUser, resetUser, setUserRole, type User } from '../../api/routes/users.ts';
@@ -9,8 +10,13 @@ import * as changes from '../../domain/logins/changes.ts';
 import { findAccount, roleOf, type Account, type Logins } from '../../domain/logins/state.ts';
 import { withTimeout } from '../../util/wait.ts';
 import type { DaemonContext } from '../context.ts';
+import { deliverToken } from '../revoke-logins.ts';
 
-type Context = Pick<DaemonContext, 'accounts' | 'api' | 'emit' | 'extendStatus' | 'onActive' | 'onStop' | 'status' | 'tokens'> & {
+type Context = Pick<
+  DaemonContext,
+  'accounts' | 'api' | 'emit' | 'extendStatus' | 'onActive' | 'onStop' | 'status' | 'storedNodes' | 'tokens'
+> & {
+  readonly shell: TokenCommands;
   readonly settings: Pick<DaemonContext['settings'], 'logins'>;
   readonly scheduler: Pick<DaemonContext['scheduler'], 'pauseJobsOf'>;
 };
@@ -20,7 +26,7 @@ const stopWithinMs = 2_000;
 const retryMs = 1_000;
 
 export function logins(daemon: Context): void {
-  const { accounts, settings, tokens, emit, onActive, onStop, extendStatus } = daemon;
+  const { accounts, settings, tokens, shell, storedNodes, emit, onActive, onStop, extendStatus } = daemon;
   async function persist(work: () => Promise<unknown>): Promise<void> {
     for (;;) {
       try {
@@ -33,6 +39,7 @@ export function logins(daemon: Context): void {
   }
 
   const isOn = settings.logins === true;
+  let isSwitching = false;
   /**
    * Stores the login configuration, and rotates the token if logins were switched on or off. A token that was known on one side of the
    * switch must give no access on the other, whether to a removed editor or to a viewer.
@@ -43,13 +50,23 @@ export function logins(daemon: Context): void {
       isOn ? accounts.store.update((all) => all) : (await accounts.store.snapshot()).logins,
     );
     const wasOn = stored?.config != null;
-    if (wasOn !== isOn) await tokens.rotate();
-    if (wasOn || isOn) await accounts.change();
-    if (wasOn !== isOn) emit(createEvent('token.rotated', {}));
+    if (wasOn === isOn) return isOn ? void (await accounts.change()) : undefined;
+    isSwitching = true;
+    try {
+      await tokens.rotate();
+      // One attempt is enough, because the next health check corrects a Jupyter that has missed it.
+      await deliverToken({ shell, readNodes: storedNodes, timeoutMs: 0 }).catch(() => undefined);
+      await accounts.change();
+    } finally {
+      isSwitching = false;
+    }
+    emit(createEvent('token.rotated', {}));
   }
 
   serveUsers(daemon);
   if (isOn) extendStatus(() => ({ hasLogins: true }));
+  // The new token disconnects all clients, so `apply` and `deploy` must not report success before Jupyter has it.
+  extendStatus(() => (isSwitching ? { whole: false, waitingFor: ['Jupyter is getting a new token'] } : {}));
   onActive(async () => {
     await persist(applySwitch);
     if (!isOn) return;

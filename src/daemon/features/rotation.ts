@@ -5,7 +5,6 @@ import { Queues } from '../../domain/queues.ts';
 import type { Feature } from '../context.ts';
 import { withToken } from '../lab-url.ts';
 import { revokeLogins } from '../revoke-logins.ts';
-import { storedNodesReader } from '../stored-nodes.ts';
 import { renewKeys } from '../../adapters/ssh/renewal.ts';
 
 export const tokenRotation: Feature = (daemon) => {
@@ -18,11 +17,10 @@ export const tokenRotation: Feature = (daemon) => {
     if (code === 'rotation.prepared') inspector.addSecrets(authority.secrets);
   });
 
-  const readNodes = storedNodesReader(settings);
   const rotations = new Queues();
   api.handle(rotateTokens, () =>
     rotations.add('tokens', async () => {
-      await revokeLogins({ tokens, shell, readNodes });
+      await revokeLogins({ tokens, shell, readNodes: daemon.storedNodes });
       emit(createEvent('token.rotated', {}));
       if (settings.logins === true) {
         const unconfirmed = await accounts.change().then(() => accounts.unconfirmed());

@@ -6,12 +6,11 @@ import { createEvent } from '../../domain/events/catalog.ts';
 import { isMasked, minMaskedLength, withSecret, withoutSecret } from '../../domain/secrets/user-secrets.ts';
 import { withTimeout } from '../../util/wait.ts';
 import type { Feature } from '../context.ts';
-import { storedNodesReader, type StoredNode } from '../stored-nodes.ts';
+import type { StoredNode } from '../stored-nodes.ts';
 
 const installTimeoutMs = 10_000;
 
-export const secrets: Feature = ({ api, settings, userSecrets, shell, emit, onActive }) => {
-  const readNodes = storedNodesReader(settings);
+export const secrets: Feature = ({ api, storedNodes, userSecrets, shell, emit, onActive }) => {
   // This logs a record that cannot be read, after the takeover has read the store.
   onActive(() => delay(1_000, undefined, { ref: false }).then(userSecrets.reload));
 
@@ -28,7 +27,7 @@ export const secrets: Feature = ({ api, settings, userSecrets, shell, emit, onAc
       return [`${node.taskId} gets the change at its next health check: ${errorMessageOf(error)}`];
     }
   }
-  const install = async (): Promise<readonly string[]> => (await Promise.all((await readNodes()).map(installIn))).flat();
+  const install = async (): Promise<readonly string[]> => (await Promise.all((await storedNodes()).map(installIn))).flat();
 
   api.handle(listSecrets, async () => {
     await userSecrets.reload();

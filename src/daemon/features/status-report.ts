@@ -3,7 +3,6 @@ import { setTimeout as delay } from 'node:timers/promises';
 import type { Replicas } from '../../domain/jupyter/daemon-report.ts';
 import type { Node } from '../../ports/node-shell.ts';
 import type { Feature } from '../context.ts';
-import { storedNodesReader } from '../stored-nodes.ts';
 
 /** server/status.py calls the daemon unresponsive after 20 s without a report. */
 const reportEveryMs = 5_000;
@@ -16,17 +15,16 @@ const writeTimeoutMs = 4_000;
  * @param probeReplicas may be slow, which does not delay a report
  */
 export function statusReport(probeReplicas: (cluster: string) => Promise<Replicas>, probeEveryMs: number = 10_000): Feature {
-  return ({ settings, actor, shell, nodes, status, log, onActive, onStop }) => {
+  return ({ settings, actor, shell, nodes, storedNodes, status, log, onActive, onStop }) => {
     const stopped = new AbortController();
     const pause = (ms: number): Promise<boolean> => delay(ms, true, { signal: stopped.signal }).catch(() => false);
     const routed = (): string | null => actor.getSnapshot().context.exposed.container;
-    let readStored: ReturnType<typeof storedNodesReader> | undefined;
     let replicas: Replicas = 'unknown';
 
     async function report(): Promise<void> {
       const isPaused = actor.getSnapshot().hasTag('paused');
       const node: Node | undefined = isPaused
-        ? (await (readStored ??= storedNodesReader(settings))()).find(({ isRouted }) => isRouted)
+        ? (await storedNodes()).find(({ isRouted }) => isRouted)
         : nodes().find(({ taskId }) => taskId === routed());
       if (node === undefined) return;
       const { whole: isHealthy, jobs } = status();

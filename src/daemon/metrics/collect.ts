@@ -10,7 +10,7 @@ import { version } from '../../util/installation.ts';
 import { Scrape } from '../../util/metrics-registry.ts';
 import { sharedResult } from '../../util/shared-result.ts';
 import type { DaemonContext } from '../context.ts';
-import { storedNodesReader, type StoredNode } from '../stored-nodes.ts';
+import type { StoredNode } from '../stored-nodes.ts';
 import type { Counters } from './counters.ts';
 
 /** Below Prometheus' default scrape timeout, so that a hanging disk does not hide the other metrics. */
@@ -18,7 +18,6 @@ const collectorTimeoutMs = 4_000;
 
 /** Returns a function that collects the metrics. A standby reports only on itself and on the bricks of its host. */
 export function createCollector(daemon: DaemonContext, counters: Counters): () => Promise<string> {
-  const readNodes = storedNodesReader(daemon.settings);
   const clients = new EtcdClients(daemon.etcdAuthority);
   // Sharing a pending read keeps a hanging disk from filling Node's thread pool.
   const bricks = (daemon.settings.storageBricks ?? []).map((brick) => ({ brick, read: sharedResult(() => healBacklog(brick), 0) }));
@@ -37,7 +36,7 @@ export function createCollector(daemon: DaemonContext, counters: Counters): () =
   return async () => {
     const isActive = daemon.store.holdsLease();
     const [nodes, backlogs, extras] = await Promise.all([
-      isActive ? attempt('etcd', readNodes()) : null,
+      isActive ? attempt('etcd', daemon.storedNodes()) : null,
       Promise.all(bricks.map(async ({ brick, read }) => ({ brick, entries: await attempt('storage', read()) }))),
       Promise.all(
         [...(isActive ? daemon.collectors : [])].map(async ([collector, collect]) => ({
