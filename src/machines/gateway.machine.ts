@@ -42,15 +42,14 @@ export const gatewayMachine = gateway.createMachine({
       states: {
         looking: {
           description: 'Detects an exit that was missed during a daemon restart or a broken connection.',
-          entry: assign({ suspect: null }),
           invoke: {
             id: 'lookAtJupyter',
             src: 'lookAtJupyter',
             input: ({ context }) => ({ node: routedNodeOf(context) }),
             onDone: [
               { guard: ({ event }) => event.output === 'down', target: '#gateway.closing', actions: 'reportJupyterDown' },
-              { guard: withEvent('isResponsiveAgain'), target: 'pausing', actions: [assign({ silences: 0 }), 'notifyRouteOpen'] },
-              { guard: ({ event }) => event.output === 'answers', target: 'pausing', actions: assign({ silences: 0 }) },
+              { guard: withEvent('isResponsiveAgain'), target: 'pausing', actions: ['noteAnswer', 'notifyRouteOpen'] },
+              { guard: ({ event }) => event.output === 'answers', target: 'pausing', actions: 'noteAnswer' },
               { target: 'pausing', actions: 'countMissedProbe' },
             ],
             onError: { target: 'pausing', actions: 'countMissedProbe' },

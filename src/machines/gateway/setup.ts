@@ -27,7 +27,7 @@ export interface GatewayContext {
   holder: string | null;
   /** Whether an earlier daemon may have started a Jupyter that the route does not name. If so, its serving lease must expire first. */
   hasUnseen: boolean;
-  /** The task id of a leader whose etcd has died since the latest probe began. Its route is closed without a drain. */
+  /** The task id of a leader whose etcd has died since its Jupyter last answered a probe. Its route is closed without a drain. */
   suspect: string | null;
   /** Consecutive attempts to start or to stop Jupyter in the same container. */
   attempts: number;
@@ -127,6 +127,7 @@ export const gateway = setup({
     }),
     clearOldJupyter: assign({ host: null, hasUnseen: false }),
     countAttempt: assign({ attempts: ({ context }) => context.attempts + 1 }),
+    noteAnswer: assign({ silences: 0, suspect: null }),
     countMissedProbe: assign({ silences: ({ context }) => context.silences + 1 }),
     notifyRouteOpen: sendParent(({ context }): GatewayToCluster => ({
       type: 'service.exposed',
@@ -185,7 +186,7 @@ export const gateway = setup({
           why: `Jupyter does not start in it, but starts in ${routedNodeOf(context).taskId}: ${context.failure.words}`,
         } satisfies GatewayToCluster);
       }
-      enqueue.assign({ failedOn: [], hasLoadChanged: false, failure: noFailure, rounds: 0, silences: 0, attempts: 0 });
+      enqueue.assign({ failedOn: [], hasLoadChanged: false, failure: noFailure, rounds: 0, silences: 0, attempts: 0, suspect: null });
     }),
   },
   guards: {
