@@ -128,7 +128,11 @@ export const containerMachine = container.createMachine({
           on: {
             'task.changed': [
               { guard: withEvent('isRunning'), target: '#container.alive', actions: withEvent('noteRunning') },
-              { guard: withEvent('isTerminalUnreachableOrUnknown'), target: '#container.lost', actions: withEvent('noteTaskReason') },
+              {
+                guard: withEvent('isTerminalUnreachableOrUnknown'),
+                target: '#container.lost',
+                actions: [withEvent('noteTaskReason'), 'forgetUntriedSpec'],
+              },
             ],
           },
           after: { adoptMs: { target: 'doubtful', reenter: true } },
@@ -165,7 +169,11 @@ export const containerMachine = container.createMachine({
             ],
           },
           { guard: withEvent('isMemberUnreachable'), target: 'outOfReach', actions: withEvent('noteTaskReason') },
-          { guard: withEvent('isTerminalUnreachableOrUnknown'), target: 'lost', actions: withEvent('noteTaskReason') },
+          {
+            guard: withEvent('isTerminalUnreachableOrUnknown'),
+            target: 'lost',
+            actions: [withEvent('noteTaskReason'), 'forgetUntriedSpec'],
+          },
         ],
         'framework.removed': { target: 'ending', actions: withEvent('noteReason') },
         condemn: { target: '#condemned', actions: withEvent('noteReason') },
