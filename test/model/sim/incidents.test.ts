@@ -196,7 +196,8 @@ test('a takeover from a daemon that stored nothing is an incident too', async ()
 test('if no probe shows when the daemon stopped, the gap reaches back to its last stored state', async () => {
   await using site = await RecordedSite.start(5);
   const storedMs = site.now();
-  await site.pass(10_000);
+  // The virtual clock stops at the last event, which may come before the end of a step.
+  while (site.now() < storedMs + 10_000) await site.pass(1_000);
   site.strike('kill-daemon');
   await site.pass(5_000);
   await site.settle();

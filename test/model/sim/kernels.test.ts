@@ -82,6 +82,8 @@ test('a partitioned container stops its kernels before their replacements start,
     // The short partition lasts about as long as the simulated Mesos waits for an agent by default.
     world.mesos.agentTimeoutsMs.set(kernel.host.agentId, 10_000);
     cut();
+    // The expiry of a lease is no event, so without one the clock may stop before it.
+    world.clock.setTimeout(() => undefined, 3_090);
     await until(world, () => world.kernels.running.length === 0, 3_100);
     await world.run(2_000);
     world.healAll();

@@ -48,6 +48,8 @@ interface Truth {
   readonly whileAlive: ReadonlyMap<string, string>;
   /** The hostname that each container's own hosts file gives it. */
   readonly own: ReadonlyMap<string, string | undefined>;
+  /** The task ids in the stored table of hostnames. */
+  readonly stored: readonly (string | null)[];
   readonly living: ReadonlySet<string>;
   /** The line as a page that was open at the time showed it. */
   readonly shown: string;
@@ -132,11 +134,19 @@ class Run {
     }
     const own = new Map([...containers.all.values()].map(({ taskId, address, hosts }) => [taskId, ownNameOf(address, hosts)]));
     const [assigned, whileAlive] = [new Map(this.#assigned), new Map(this.#whileAlive)];
-    this.truths.push({ line, assigned, whileAlive, own, living, shown: sayNamed(this.store, { ...line }) });
+    this.truths.push({
+      line,
+      assigned,
+      whileAlive,
+      own,
+      stored: [...this.world.store.names],
+      living,
+      shown: sayNamed(this.store, { ...line }),
+    });
   }
 }
 
-function checkNames({ line, assigned, own, shown }: Truth): void {
+function checkNames({ line, assigned, own, stored, shown }: Truth): void {
   const labels = [...shown.matchAll(/(?:(sim-\d+) \()?\b(s\d+-i\d+)\b/g)];
   const mentioned = line.sentence.match(taskIds) ?? [];
   assert.deepEqual(
@@ -147,8 +157,9 @@ function checkNames({ line, assigned, own, shown }: Truth): void {
   assert.equal(new Set(mentioned.map(handleOf)).size, new Set(mentioned).size, `two containers share a label: ${shown}`);
   for (const [k, taskId] of mentioned.entries()) {
     const hostname = labels[k]?.[1];
-    // The only other true name is that of a container which the new one has not reached, and which still calls itself so.
-    const isUnaware = hostname !== undefined && hostname === own.get(taskId);
+    // A container that the new name has not reached keeps an earlier one: its own, or the stored one, which is all that a new daemon knows.
+    const earlier = own.get(taskId) === assigned.get(taskId) ? [] : [own.get(taskId), `sim-${stored.indexOf(taskId)}`];
+    const isUnaware = hostname !== undefined && earlier.includes(hostname);
     assert.ok(hostname === assigned.get(taskId) || isUnaware, `${taskId} was ${assigned.get(taskId)} at ${line.atMs}: ${shown}`);
   }
 }
