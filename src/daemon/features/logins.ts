@@ -52,23 +52,20 @@ export function logins(daemon: Context): void {
     const wasOn = stored?.config != null;
     if (wasOn === isOn) return isOn ? void (await accounts.change()) : undefined;
     isSwitching = true;
-    try {
-      await tokens.rotate();
-      // One attempt is enough, because the next health check corrects a Jupyter that has missed it.
-      await deliverToken({ shell, readNodes: storedNodes, timeoutMs: 0 }).catch(() => undefined);
-      await accounts.change();
-    } finally {
-      isSwitching = false;
-    }
+    await tokens.rotate();
+    // One attempt is enough, because the next health check corrects a Jupyter that has missed it.
+    await deliverToken({ shell, readNodes: storedNodes, timeoutMs: 0 }).catch(() => undefined);
+    await accounts.change();
     emit(createEvent('token.rotated', {}));
   }
 
   serveUsers(daemon);
   if (isOn) extendStatus(() => ({ hasLogins: true }));
   // The new token disconnects all clients, so `apply` and `deploy` must not report success before Jupyter has it.
-  extendStatus(() => (isSwitching ? { whole: false, waitingFor: ['Jupyter is getting a new token'] } : {}));
+  extendStatus(() => (isSwitching ? { whole: false, isOnlyEtcdFull: false, waitingFor: ['Jupyter is getting a new token'] } : {}));
   onActive(async () => {
     await persist(applySwitch);
+    isSwitching = false;
     if (!isOn) return;
     tokens.onUpdate(() => void persist(() => accounts.change()));
     const events = accounts.store.takeEvents(emit);

@@ -78,7 +78,7 @@ export const mesosActions = {
     // A failure to join a cluster that has no leader is not the agent's fault.
     if (before?.phase === 'joining' && report.phase !== 'member' && context.leader === null) return;
     // Neither is the failure of a container that runs a rollout's unproven spec.
-    if (isOnTrial(context.rollout, report)) return;
+    if (isOnTrial(context.rollout, before?.taskId === report.taskId ? { ...before, ...report } : report)) return;
     const troubles = noteOutcome(context.troubles, before, report);
     if (troubles === context.troubles) return;
     enqueue.assign({ troubles });

@@ -3,15 +3,16 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { logins } from '../../../src/daemon/features/logins.ts';
+import { isOperational } from '../../../src/domain/monitoring/status.ts';
 
 /** Activates a daemon without logins, whose store still has them on. */
-async function turnOff(applyToken: () => Promise<void>) {
+async function turnOff(applyToken: () => Promise<void>, publish = async (): Promise<void> => {}) {
   const steps: string[] = [];
   const extensions: (() => object)[] = [];
   const hooks: (() => unknown)[] = [];
   logins({
     api: { handle() {} },
-    accounts: { withKey: async () => ({ config: {} }), change: async () => steps.push('published') },
+    accounts: { withKey: async () => ({ config: {} }), change: () => publish().then(() => steps.push('published')) },
     settings: {},
     tokens: { rotate: async () => steps.push('rotated') },
     shell: { applyToken },
@@ -22,7 +23,8 @@ async function turnOff(applyToken: () => Promise<void>) {
   } as unknown as Parameters<typeof logins>[0]);
   const done = Promise.all(hooks.map((hook) => hook()));
   await nextTurn();
-  return { steps, done, isHealthy: (): boolean => Object.assign({ whole: true }, ...extensions.map((fields) => fields())).whole };
+  const status = () => Object.assign({ whole: true, isOnlyEtcdFull: true }, ...extensions.map((fields) => fields()));
+  return { steps, done, isHealthy: (): boolean => isOperational(status()) };
 }
 
 test('the cluster is not reported healthy until Jupyter has the new token', async () => {
@@ -32,6 +34,14 @@ test('the cluster is not reported healthy until Jupyter has the new token', asyn
   loaded.resolve();
   await done;
   assert.deepEqual([steps, isHealthy()], [['rotated', 'published'], true]);
+});
+
+test('nor is it reported healthy while a failed switch waits for its next attempt', async () => {
+  const { steps, isHealthy } = await turnOff(
+    async () => {},
+    () => Promise.reject(new Error('timed out')),
+  );
+  assert.deepEqual([steps, isHealthy()], [['rotated'], false]);
 });
 
 test('an unreachable Jupyter does not hold up the switch', async () => {
