@@ -58,6 +58,7 @@ export async function runSuggestions({ mode, selection, agent, run }: Subject): 
         .replace(/^scale .*/, 'scale 3')
         .replace(/\$\{(name|hostname|agent)\}/, agent)
         .replace(/\$\{(service|dead\[0\])\}/, 'gateway')
+        .replace(/\$\{option\}/, '--allow-control --dry-run')
         .replace(' --watch', '')
         .replace(/^upgrade/, '$& --dry-run'),
     );
