@@ -65,6 +65,7 @@ export class StatusClient {
 
   /** Resolves to `null` unless the member responds in time. The next call then uses a new connection, because this one may be dead. */
   async status({ taskId, address }: EtcdEndpoint, timeoutMs: number): Promise<MemberStatus | null> {
+    if (!URL.canParse(clientUrlOf(address))) return null;
     const connection = this.#connections.get(address) ?? this.#open(address);
     connection.calls += 1;
     try {

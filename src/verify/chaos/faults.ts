@@ -142,8 +142,8 @@ export const faults: Readonly<Record<FaultName, Fault>> = {
 
 /** Finds the current leader and followers. @throws {RegentError} `REGENT_CHAOS` if etcd has no leader */
 export async function observeRoles(cluster: ChaosCluster, random: () => number): Promise<FaultContext> {
-  const { containers } = await takeSnapshot(cluster);
-  const leadership = await leadershipIn(cluster, containers.filter(({ address }) => address !== null).map(endpointOf));
+  const containers = (await takeSnapshot(cluster)).containers.filter(({ address }) => address !== null);
+  const leadership = await leadershipIn(cluster, containers.map(endpointOf));
   const leader = containers.find(({ taskId }) => taskId === leadership?.taskId);
   if (leadership === null || leader === undefined)
     throw new RegentError('REGENT_CHAOS', 'etcd has no leader', {

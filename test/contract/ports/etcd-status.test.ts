@@ -54,6 +54,10 @@ describe('a status poll', { skip: noEtcd }, () => {
     });
   });
 
+  test('gets no response from an invalid address', async () => {
+    assert.equal(await client.status({ ...member, address: '' }, longMs), null);
+  });
+
   test("rejects a member with another authority's certificate", async () => {
     const other = await openEtcdAuthority('other', memorySecrets());
     assert.equal(await new StatusClient({ ...library.access, authority: other.certificate }).status(member, longMs), null);

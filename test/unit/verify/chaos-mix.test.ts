@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { faults, type FaultContext, type InjectedFault } from '../../../src/verify/chaos/faults.ts';
+import { faults, observeRoles, type FaultContext, type InjectedFault } from '../../../src/verify/chaos/faults.ts';
 import { awaitLoss, awaitOutcome, canLoseLeadersAgent } from '../../../src/verify/chaos/mix.ts';
+import { FakeCluster, fakeContainer } from './fake-world.ts';
 
 /** Healthy voters on these agents. The first is the leader. */
 function votersOn(...agents: string[]): FaultContext {
@@ -19,6 +20,13 @@ test('chaos mix loses an agent only if etcd keeps its quorum without every membe
   assert.equal(await canLoseLeadersAgent(votersOn('a', 'b', 'b')), true);
   assert.equal(await canLoseLeadersAgent(votersOn('a', 'a', 'b')), false);
   assert.equal(await canLoseLeadersAgent(votersOn('a', 'a', 'b', 'b', 'c')), true);
+});
+
+test('a container that is starting or dying, and has no address, is no follower', async () => {
+  const cluster = new FakeCluster();
+  cluster.containers = [fakeContainer(1), fakeContainer(2), { ...fakeContainer(3), address: '' }];
+  const { followers } = await observeRoles(cluster.world, Math.random);
+  assert.deepEqual(followers, [fakeContainer(2)]);
 });
 
 test('chaos mix takes no further member until the last one is really lost', async () => {
