@@ -12,6 +12,7 @@ export class InputBox {
   readonly #notebook: Notebook;
   readonly #runs: NotebookRuns;
   #box: Panel | undefined;
+  #field: HTMLInputElement | null | undefined;
   #promptId: string | undefined;
 
   constructor(notebook: Notebook, runs: NotebookRuns) {
@@ -22,11 +23,15 @@ export class InputBox {
   refresh(): void {
     const run = this.#runs.reported.find(({ id, prompt }) => prompt && this.#runs.shownRun(id)?.isDirect === false);
     if (run?.prompt?.header.msg_id === this.#promptId && !this.#box?.isDisposed) return;
+    // Clearing the cell's outputs disposes the box, perhaps while the user types.
+    const typed = run?.prompt?.header.msg_id === this.#promptId ? this.#field?.value : undefined;
     this.#box?.dispose();
     this.#promptId = run?.prompt?.header.msg_id;
     const cellId = run && this.#runs.shownRun(run.id)?.cellId;
     const cell = this.#notebook.widgets.find(({ model }) => model.id === cellId);
     this.#box = run?.prompt && cell instanceof CodeCell ? addBox(cell.outputArea, run.id, run.prompt) : undefined;
+    this.#field = this.#box?.node.querySelector('input');
+    if (this.#field && typed !== undefined) this.#field.value = typed;
   }
 }
 
