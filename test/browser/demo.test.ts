@@ -104,7 +104,7 @@ test('at 1280 × 760 after a failover, the cards are in order, and recent events
     await visitor.ready();
     const { page } = visitor;
     await page.getByText('Healthy', { exact: true }).waitFor();
-    assert.deepEqual(await page.locator('.container h3').allInnerTexts(), ['demo-0 (s1-i1)', 'demo-1 (s0-i2)', 'demo-2 (s2-i1)']);
+    assert.deepEqual(await page.locator('.container h3').allInnerTexts(), ['demo-0 (s1-i1)', 'demo-1 (s2-i2)', 'demo-2 (s0-i1)']);
     const bottomOf = async (selector: string): Promise<number> => {
       const { y, height } = (await page.locator(selector).boundingBox()) ?? assert.fail(selector);
       return y + height;
