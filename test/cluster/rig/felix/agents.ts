@@ -3,10 +3,11 @@
  * plugin wires them. The host's own namespace stays unchanged, and `end` removes everything.
  */
 import { spawn, spawnSync, type ChildProcess } from 'node:child_process';
-import { existsSync, mkdtempSync, rmSync } from 'node:fs';
+import { existsSync, mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
+import { scheduleCleanup } from '../../../support/cleanup.ts';
 import { until } from '../../../support/deadline.ts';
 import { skipUnless } from '../../../support/prerequisites.ts';
 
@@ -40,6 +41,14 @@ export interface Container {
   }): Promise<unknown>;
 }
 
+/** Ends the processes in the namespaces with the prefix $1, and removes those and the folder $2. */
+const removeWorld = `
+  for path in /run/netns/"$1"-*; do
+    ip netns pids "\${path##*/}" | xargs -r kill -KILL
+    ip netns del "\${path##*/}"
+  done
+  rm -rf "$2"`;
+
 export class World {
   readonly prefix = `c2x${process.pid.toString(36)}`;
   readonly folder = mkdtempSync(join(tmpdir(), 'c2-felix-'));
@@ -47,7 +56,7 @@ export class World {
   readonly felixes = new Map<number, ChildProcess>();
   readonly exits = new Map<number, number | null>();
   #processes: ChildProcess[] = [];
-  #namespaces: string[] = [];
+  readonly #cleanUp = scheduleCleanup(removeWorld, [this.prefix, this.folder]);
   #etcd: ChildProcess | undefined;
   readonly #calicoBin: string;
 
@@ -72,14 +81,11 @@ export class World {
 
   addNamespace(name: string): void {
     sh('ip', ['netns', 'add', name]);
-    this.#namespaces.push(name);
     sh('ip', ['-n', name, 'link', 'set', 'lo', 'up']);
   }
 
   /** Creates the bridge and the agents. */
   beginNetwork(): void {
-    process.once('exit', this.#cleanUp);
-    for (const signal of ['SIGTERM', 'SIGINT'] as const) process.once(signal, this.#exit);
     this.addNamespace(this.hub);
     sh('ip', ['-n', this.hub, '-batch', '-'], 'link add br0 type bridge\naddr add 10.50.0.1/24 dev br0\nlink set br0 up\n');
     for (const agent of [1, 2, 3]) {
@@ -341,19 +347,8 @@ export class World {
 
   async end(): Promise<void> {
     await Promise.all(this.#processes.map((child) => stop(child)));
-    this.#cleanUp();
-    process.off('exit', this.#cleanUp);
-    for (const signal of ['SIGTERM', 'SIGINT'] as const) process.off(signal, this.#exit);
+    await this.#cleanUp();
   }
-
-  /** The runner signals a test that has timed out. Exiting runs the cleanup. */
-  readonly #exit = (): never => process.exit(1);
-
-  readonly #cleanUp = (): void => {
-    for (const child of this.#processes) child.kill('SIGKILL');
-    for (const netns of this.#namespaces) spawnSync('ip', ['netns', 'del', netns]);
-    rmSync(this.folder, { recursive: true, force: true });
-  };
 }
 
 async function stop(child: ChildProcess | undefined, signal: NodeJS.Signals = 'SIGKILL'): Promise<void> {

@@ -1,5 +1,6 @@
 /** A temporary account of the host that owns the notebook folder. It has no home and no password, and cannot log in. */
-import { execFileSync, spawnSync } from 'node:child_process';
+import { execFileSync } from 'node:child_process';
+import { scheduleCleanup } from '../../../../support/cleanup.ts';
 
 const firstId = 3_000_000 + 3 * process.pid;
 const account = `regent-test-${process.pid}`;
@@ -10,7 +11,7 @@ export const team = { name: `${account}-team`, gid: firstId + 2 };
 
 /** Creates the account, and removes it when this process exits. It also joins `users`, which is a system group in the node image. */
 export function createOwner(): void {
-  process.on('exit', () => spawnSync('sh', ['-c', `userdel ${account}; groupdel ${account}; groupdel ${team.name}`]));
+  scheduleCleanup('userdel "$1"; groupdel "$1"; groupdel "$2"', [account, team.name]);
   execFileSync('groupadd', [`--gid=${owner.gid}`, account]);
   execFileSync('groupadd', [`--gid=${team.gid}`, team.name]);
   const ids = [`--uid=${owner.uid}`, `--gid=${owner.gid}`, `--groups=${team.name},users`];
