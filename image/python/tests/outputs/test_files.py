@@ -10,6 +10,7 @@ from unittest.mock import patch
 
 import pytest
 
+from regent_jupyter.contents import trees
 from regent_jupyter.outputs import journals, store
 from regent_jupyter.outputs.merge import File, merge
 from regent_jupyter.outputs.notebook_file import ChangedError, NotebookFile
@@ -34,21 +35,62 @@ def is_merged(path):
     return False
 
 
-def test_a_write_that_starts_just_before_the_rename_wins():
-    path, rename = create("a.ipynb"), os.replace
+def after_last_check(action):
+    check = NotebookFile._check_status
+
+    def check_and_act(self):
+        check(self)
+        action()
+
+    return patch.object(NotebookFile, "_check_status", check_and_act)
+
+
+def save_by_rename(path, text):
+    (temporary := path.with_name("editor.tmp")).write_text(text)
+    temporary.replace(path)
+
+
+@pytest.mark.parametrize("can_exchange", [True, False])
+def test_a_write_that_starts_just_before_the_rename_wins(can_exchange, monkeypatch):
+    if not can_exchange:
+        # The kernel answers an unknown flag as it does on a file system that lacks the flag.
+        monkeypatch.setattr(trees, "_RENAME_EXCHANGE", 1 << 30)
+    path = create("a.ipynb")
     (link := path.with_name("link.ipynb")).symlink_to(path)
     with path.open("ab", buffering=0) as editor:
-
-        def truncate_and_rename(source, target):
-            editor.truncate(0)
-            rename(source, target)
-
-        with patch("os.replace", truncate_and_rename):
+        with after_last_check(lambda: editor.truncate(0)):
             assert not is_merged(link)
         editor.write(b"newer")
     assert path.read_text() == "newer" and link.is_symlink()
     assert is_merged(create("a.ipynb")) and path.read_text() == "merged"
     assert sorted(os.listdir(path.parent)) == ["a.ipynb", "link.ipynb"]
+
+
+def test_a_file_that_an_editor_replaces_just_before_the_rename_stays():
+    path = create("a.ipynb")
+    with after_last_check(lambda: save_by_rename(path, "newer")):
+        assert not is_merged(path)
+    assert path.read_text() == "newer" and os.listdir(path.parent) == ["a.ipynb"]
+
+
+def test_a_further_save_while_the_editors_file_is_put_back_stays():
+    path, exchange, saves = create("a.ipynb"), trees._exchange, ["third", "second", "first"]
+
+    def save_and_exchange(one, other):
+        if saves:
+            save_by_rename(path, saves.pop())
+        exchange(one, other)
+
+    with patch.object(trees, "_exchange", save_and_exchange):
+        assert not is_merged(path)
+    assert path.read_text() == "third" and os.listdir(path.parent) == ["a.ipynb"]
+
+
+def test_a_file_that_is_deleted_just_before_the_rename_stays_deleted():
+    path = create("a.ipynb")
+    with after_last_check(path.unlink), pytest.raises(FileNotFoundError):
+        is_merged(path)
+    assert os.listdir(path.parent) == []
 
 
 def test_a_merge_waits_for_git_but_not_for_a_stale_lock():

@@ -19,7 +19,7 @@ from regent_jupyter.container import name_cache
 from .access import Access, access_from, attributes_of, grant, grant_exactly, set_user_attributes
 from .staging import is_beside_target, retain, staged_path
 from .stream import Content, busy_error, copy_into, pieces_of, write_pieces
-from .trees import is_unchanged, os_error, rename_new, require_writable, status_of, sync_path
+from .trees import is_unchanged, os_error, rename_new, replace_unchanged, require_writable, status_of, sync_path
 
 MAX_LINKS = 40
 ATTEMPTS = 3
@@ -39,7 +39,7 @@ class Previous(NamedTuple):
 # Secures the previous content, and is called again if that changes meanwhile. Returns whether it keeps a hard link to the file for at
 # least RETAIN_S. If it raises, nothing is replaced.
 KeepPrevious = Callable[[Previous], bool]
-# Called immediately before the replacement. If it raises, nothing is replaced.
+# Called immediately before the replacement, and again if the file changes after that. If it raises, nothing is replaced.
 Check = Callable[[], None]
 
 
@@ -137,11 +137,16 @@ def commit(
             if _write_in_place(staged.name, written.st_size, previous):
                 return
             continue
-        try:
-            # On the share, `rename_new` would only repeat the lookup above.
-            (os.replace if previous or is_on_share else rename_new)(staged.name, target)
-        except FileExistsError:
-            continue
+        if check and previous and not is_on_share:
+            if not replace_unchanged(staged.name, target, previous.status):
+                check()
+                break
+        else:
+            try:
+                # On the share, `rename_new` would only repeat the lookup above.
+                (os.replace if previous or is_on_share else rename_new)(staged.name, target)
+            except FileExistsError:
+                continue
         # GlusterFS ignores fsync on a folder. On a brick's journaling file system, fsync on the file also commits its rename.
         os.fsync(descriptor)
         if not is_on_share:

@@ -12,7 +12,9 @@ from contextlib import ExitStack, contextmanager, suppress
 from .access import Access, grant
 
 _AT_FDCWD = -100
-_RENAME_NOREPLACE = 1
+_RENAME_NOREPLACE, _RENAME_EXCHANGE = 1, 2
+# An odd number, so that the other program's file ends in place even if an exchange itself changes a status.
+_PUT_BACK_ATTEMPTS = 9
 _NFS_PLACEHOLDER = re.compile(r"\.nfs[0-9a-f]{24}")
 _libc = ctypes.CDLL(None, use_errno=True)
 
@@ -56,6 +58,36 @@ def rename_new(source: str, target: str) -> None:
         raise os_error(code, target)
     # GlusterFS lacks the flag. The kernel reports that only after it has found the name free.
     os.rename(source, target)
+
+
+def replace_unchanged(source: str, target: str, expected: os.stat_result) -> bool:
+    """
+    Renames `source` over `target`, and returns True. If `target` no longer has the expected status, it stays, and the caller must discard
+    `source`. A file system that cannot exchange two names, such as NFS, replaces it unconditionally.
+    """
+    placed = os.lstat(source)
+    try:
+        _exchange(source, target)
+    except OSError as error:
+        if error.errno != errno.EINVAL:
+            raise
+        os.replace(source, target)
+        return True
+    if is_unchanged(expected, taken := os.lstat(source)):
+        os.unlink(source)
+        return True
+    # Putting the other program's file back can displace a still newer one.
+    for _ in range(_PUT_BACK_ATTEMPTS):
+        _exchange(source, target)
+        expected, placed, taken = placed, taken, os.lstat(source)
+        if is_unchanged(expected, taken):
+            break
+    return False
+
+
+def _exchange(one: str, other: str) -> None:
+    if _libc.renameat2(_AT_FDCWD, os.fsencode(one), _AT_FDCWD, os.fsencode(other), _RENAME_EXCHANGE) != 0:
+        raise os_error(ctypes.get_errno(), other)
 
 
 def require_writable(folder: str) -> None:
