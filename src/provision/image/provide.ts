@@ -29,6 +29,23 @@ export async function provideImage(image: string | undefined, packages: Notebook
   );
 }
 
+/**
+ * Refuses the requirements that a build would refuse. It builds nothing and pins no version.
+ *
+ * @throws {UsageError} if a requirement cannot be satisfied or is unsupported
+ */
+export async function checkRequirements(cache: string, packages: NotebookPackages): Promise<void> {
+  const { addedLock } = nodeImage(cache, packages);
+  if (packages.requirements.trim() === '' || existsSync(addedLock)) return refuseUnsupported(cache, packages, addedLock);
+  const { resolvePackages } = await import('./packages.ts');
+  const { inTemporaryFolder } = await import('./steps.ts');
+  await inTemporaryFolder(cache, async (folder) => {
+    const lock = join(folder, 'lock.txt');
+    await resolvePackages(cache, packages, lock);
+    await refuseUnsupported(cache, packages, lock);
+  });
+}
+
 /** Reads the tag and id from the manifest of a `docker save` archive. */
 export function imageArchive(path: string): { readonly path: string; readonly tag: string; readonly id: string } {
   const next = 'Pass an archive written by `docker save`, or use the default image with --unset image.';

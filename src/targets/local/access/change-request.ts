@@ -24,7 +24,7 @@ import { droppedBy, type MergedSettings } from '../settings/merge-settings.ts';
 import { refuseNamedFiles } from '../../host-folders/named-files.ts';
 import { phasesOf, type Output } from '../../../util/output.ts';
 import { localSettings } from '../lifecycle/start-settings.ts';
-import { imageArchive } from '../../../provision/image/provide.ts';
+import { checkRequirements, imageArchive } from '../../../provision/image/provide.ts';
 import { planRollout } from '../../operations/rollout.ts';
 import { sourcesOf } from '../../../config/sources.ts';
 import { imageFlags, readImageInputs, valuesInEffect } from '../lifecycle/start-plan.ts';
@@ -96,11 +96,17 @@ export async function localRequest({ name, api }: Cluster, options: Options, out
       ? null
       : await (await import('../apply/plan-restart.ts')).planRestart(merged, savedValues(restarting), options, output);
 
+  const needsImage = change.image !== undefined && !isSameImage && !(isActive(rollout) && rollout?.to.image === change.image);
+  const imagePlan = { settings, imageInputs, runningImage: null, previousRequirements: saved.imageInputs['requirements'] };
+  if (options['dryRun'] === true && needsImage && settings.image === undefined && imageInputs['requirements'] !== undefined) {
+    await provideNeeds({ python: true }, output);
+    await checkRequirements(cacheDirectory(), packagesOf(settings, imageInputs['requirements'], imagePlan.previousRequirements));
+  }
+
   async function loadImage(): Promise<string> {
     const phase = phasesOf(output);
-    const plan = { settings, imageInputs, runningImage: null, previousRequirements: saved.imageInputs['requirements'] };
-    await provideNeeds({ image: imageToBuild(plan) }, output);
-    const { imageTag: tag, imagePath } = await localSettings(plan, phase, warn);
+    await provideNeeds({ image: imageToBuild(imagePlan) }, output);
+    const { imageTag: tag, imagePath } = await localSettings(imagePlan, phase, warn);
     if (tag === cluster.image) return tag;
     // An interrupted attempt may have left other content under this tag.
     rmSync(savedArchivePath(name, tag), { force: true });
@@ -117,8 +123,7 @@ export async function localRequest({ name, api }: Cluster, options: Options, out
     ],
     async execute(rollOut) {
       // The build comes first, because it can still refuse a package.
-      const isLoaded = change.image === undefined || isSameImage || (isActive(rollout) && rollout?.to.image === change.image);
-      const prepared = isLoaded ? change : { ...change, image: await loadImage() };
+      const prepared = needsImage ? { ...change, image: await loadImage() } : change;
       if (isNamed('data')) {
         if (folders.length > 0) await provideNeeds({ programs: dataPrograms }, output);
         await withLock(name, upkeepLockWaitMs, async () => {

@@ -60,6 +60,16 @@ export function applyTests(): void {
     assert.deepEqual([await inspect('{{.Image}}'), saved(), readClusterFiles(name).cluster.image], before);
   });
 
+  test('a dry run refuses the requirements that the build would refuse', async () => {
+    const requirements = join(scratch, 'unsupported.txt');
+    writeFileSync(requirements, 'jupyter-server-ydoc\n');
+    const { exitCode, stderr } = await tryRegent('apply', '--requirements', requirements, '--dry-run');
+    assert.match(stderr, /jupyter-server-ydoc cannot work in a cluster/);
+    assert.equal(exitCode, 2);
+    writeFileSync(requirements, 'roman==4.2\n');
+    assert.match(await regent('apply', '--requirements', requirements, '--dry-run'), /image.*Dry run: nothing was changed/s);
+  });
+
   test('memory, CPUs and packages roll out without a failed request, although the command and the daemon are killed', async (t) => {
     const { token } = JSON.parse(await regent('token', '--json')) as { token: string };
     await regent('ssh', '--root', `${name}-0`, '--', 'etcdctl', 'put', 'rollout', 'kept');

@@ -1,7 +1,7 @@
 /** Tests the resolution of user packages and the translation of pip failures into error messages. */
 import assert from 'node:assert/strict';
 import { execFileSync, spawnSync } from 'node:child_process';
-import { mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
@@ -9,6 +9,7 @@ import { MachineError, UsageError } from '../../../../src/domain/errors.ts';
 import { buildImage } from '../../../../src/provision/image/build.ts';
 import { cacheDirectory, nodeImage } from '../../../../src/provision/image/image.ts';
 import { resolvePackages, explainPipFailure } from '../../../../src/provision/image/packages.ts';
+import { checkRequirements } from '../../../../src/provision/image/provide.ts';
 import { readRequirements } from '../../../../src/provision/image/requirements-file.ts';
 import { refuseUnsupported, warnOfUnsupported } from '../../../../src/provision/image/unsupported.ts';
 import { fetchWheels, pythonOf } from '../../../../src/provision/image/wheels.ts';
@@ -145,6 +146,11 @@ describe('packages from a local directory', { skip: skipUnless(hasPip, 'pip is m
       return { kind: 'minimal', requirements: local + list, ...(previous !== undefined && { previous: local + previous }) } as const;
     };
     const build = (list: string): Promise<unknown> => buildImage(cache, () => undefined, packages(list));
+    await assert.rejects(checkRequirements(cache, packages('chat')), /which one of the listed packages requires, cannot work/);
+    await assert.rejects(checkRequirements(cache, packages('chat==2.0')), /chat==2\.0: there is no such version/);
+    await checkRequirements(cache, packages('chat', 'jupyter-server-ydoc'));
+    assert.ok(!existsSync(nodeImage(cache, packages('chat')).addedLock), 'a check pins no version');
+
     await assert.rejects(build('Jupyter.Server_ydoc'), {
       code: 'REGENT_USAGE',
       message: /^--requirements: jupyter-server-ydoc cannot work in a cluster: real-time collaboration/,
