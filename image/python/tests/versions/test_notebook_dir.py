@@ -144,6 +144,28 @@ async def test_a_deleted_folder_goes_before_its_copy_and_later_files_are_not_los
     assert [await manager.contents(path) for path in ("q/d/a", "q/d/late")] == [[b"old\n"], [b"late"]]
 
 
+@pytest.mark.parametrize("command", ["clean -fdx", "clean -fdX", "clean -fx .", "stash --all"])
+async def test_git_leaves_a_deletion_that_is_being_copied(command, manager, slow_copy):
+    git = "git -c user.name=a -c user.email=a@example.org"
+    sh(f"git init -q; {git} commit -q --allow-empty -m empty; mkdir d; echo x > d/a; echo y > d/b")
+    await manager.delete("d")
+    sh(f"{git} {command} && {git} {command}")
+    slow_copy.set()
+    manager.maintain()
+    assert os.listdir() == [".git"]
+    await manager.restore("d")
+    assert sh("cat d/a d/b") == b"x\ny\n"
+
+
+async def test_a_deletion_that_release_0_6_0_left_in_transit_is_completed(manager):
+    sh("mkdir d; echo x > d/a")
+    with patch.object(tree_copy, "copy_into", side_effect=OSError(errno.EIO, "failed")):
+        await manager.delete("d")
+    sh(f"name=$(echo .~deleted-*); mv $name/$name/content $name; rm -r $name/$name; ln -sfn . {STORE}/transit/*")
+    Manager().maintain()
+    assert os.listdir() == [] and await Manager().contents("d/a") == [b"x\n"]
+
+
 async def test_a_folder_can_be_restored_while_it_is_copied(manager, slow_copy):
     sh("mkdir d; echo x > d/a")
     await manager.delete("d")

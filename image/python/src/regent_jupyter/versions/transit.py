@@ -5,6 +5,9 @@ counts as part of the trash until it has been copied there. The next server cont
     transit/ID                     in the store: a link to FOLDER, relative to Jupyter's root
     FOLDER/.~deleted-ID/content    the deleted file or folder
     FOLDER/.~deleted-ID/copied     the same, once the trash has it and its removal has begun
+
+`.~deleted-ID` is an empty git repository, because `git clean` and `git stash` skip those. FOLDER has the same name, and holds the
+.gitignore that hides the repository. In release 0.6.0, FOLDER was a folder of the user.
 """
 
 import os
@@ -14,6 +17,10 @@ from pathlib import Path
 from regent_jupyter.contents.access import record
 from regent_jupyter.contents.tree_copy import TreeCopy
 from regent_jupyter.contents.trees import remove_if_present, status_of
+
+
+def _name_of(deletion_id: int) -> str:
+    return f".~deleted-{deletion_id}"
 
 
 class Transit:
@@ -31,9 +38,14 @@ class Transit:
         parents = [os.path.realpath(Path(self._root, each), strict=True) for each in reversed(Path(path).parents)]
         folder = next((each for each in parents if os.stat(each).st_dev == device and os.access(each, os.W_OK)), parents[-1])
         os.makedirs(self.folder, mode=0o700, exist_ok=True)
-        os.symlink(os.path.relpath(folder, os.path.realpath(self._root, strict=True)), f"{self.folder}/{deletion_id}")
-        os.mkdir(hidden := self._hidden(deletion_id), 0o700)
-        Path(hidden, ".gitignore").write_text("*\n")
+        outer = os.path.join(folder, _name_of(deletion_id))
+        os.symlink(os.path.relpath(outer, os.path.realpath(self._root, strict=True)), f"{self.folder}/{deletion_id}")
+        os.mkdir(outer, 0o700)
+        Path(outer, ".gitignore").write_text("*\n")
+        hidden = self._hidden(deletion_id)
+        for name in ("objects", "refs"):
+            os.makedirs(f"{hidden}/.git/{name}")
+        Path(hidden, ".git/HEAD").write_text("ref: refs/heads/main\n")
         return f"{hidden}/content"
 
     def location(self, deletion_id: int) -> str | None:
@@ -57,9 +69,10 @@ class Transit:
         return not status_of(copied)
 
     def end(self, deletion_id: int) -> None:
-        remove_if_present(self._hidden(deletion_id))
+        hidden = Path(self._hidden(deletion_id))
+        remove_if_present(str(hidden.parent if hidden.parent.name == hidden.name else hidden))
         os.unlink(f"{self.folder}/{deletion_id}")
         self.copies.pop(deletion_id, None)
 
     def _hidden(self, deletion_id: int) -> str:
-        return os.path.join(self._root, os.readlink(f"{self.folder}/{deletion_id}"), f".~deleted-{deletion_id}")
+        return os.path.join(self._root, os.readlink(f"{self.folder}/{deletion_id}"), _name_of(deletion_id))
