@@ -11,6 +11,7 @@ import { controlListeners } from '../../../src/targets/local/chaos/listeners.ts'
 import { loginFile } from '../../../src/targets/local/control-plane/infra-etcd-users.ts';
 import { withLock } from '../../../src/util/lock.ts';
 import { shellQuote } from '../../../src/util/shell.ts';
+import { scheduleCleanup } from '../../support/cleanup.ts';
 import { until } from '../../support/deadline.ts';
 import { slowTest } from '../../support/extent.ts';
 import { asNobody, asRoot, attackedCluster, inside, leader, status, usesMesosContainerizer, type Result } from './shells.ts';
@@ -237,6 +238,7 @@ print(ask("/v3/kv/put", {"key": "cmVnZW50LWF0dGFjaw==", "value": "eA=="}, header
       const targets = [...(await controlPlane()), ...containers.map(({ address }) => `${address}:22`)].toSorted();
       const netns = `${name}-neighbour`;
       const link = `${name}nb`;
+      const cleanUp = scheduleCleanup('ip netns delete "$1"; ip link delete "$2"', [netns, link]);
       await asRoot(`set -e
 ip netns add ${netns}
 ip link add ${link} type veth peer name eth0 netns ${netns}
@@ -257,7 +259,7 @@ ip -n ${netns} route add ${pool} via 198.18.77.1`);
         );
         await until('the rules are restored', async () => answered(await asRoot(attack)).length === 0, 40_000, 500);
       } finally {
-        await asRoot(`ip netns delete ${netns}; ip link delete ${link} 2>/dev/null`);
+        await cleanUp();
       }
     });
   });

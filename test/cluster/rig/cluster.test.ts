@@ -15,6 +15,7 @@ import { localApi, readStatusOf } from '../../../src/targets/local/access/api.ts
 import { readDescription, type LocalCluster } from '../../../src/targets/local/description.ts';
 import { withLock } from '../../../src/util/lock.ts';
 import { daemonServices, servicePid } from '../../../src/targets/local/host/services.ts';
+import { scheduleCleanup } from '../../support/cleanup.ts';
 import { clusterName } from '../../support/cluster-name.ts';
 import { isFullRun, slowTest } from '../../support/extent.ts';
 import { until } from '../../support/deadline.ts';
@@ -216,6 +217,7 @@ describe('a cluster from an npm installation', () => {
 
   test('Jupyter is reached from a namespace outside the cluster', async () => {
     const namespace = `${name}-outside`;
+    const cleanUp = scheduleCleanup('ip netns delete "$1"; ip link delete "$2"', [namespace, `${name}o`]);
     await sh(
       `ip netns add ${namespace} && ip link add ${name}o type veth peer name eth0 netns ${namespace} && ip addr add ` +
         `10.251.7.1/30 dev ${name}o && ip link set ${name}o up && ip -n ${namespace} addr add 10.251.7.2/30 dev eth0 && ip -n ` +
@@ -225,7 +227,7 @@ describe('a cluster from an npm installation', () => {
       const answer = await sh(`ip netns exec ${namespace} curl -fsS -m 10 'http://10.251.7.1:${port}/api/me?token=${first.token}'`);
       assert.match(answer, /"identity"/);
     } finally {
-      await sh(`ip netns delete ${namespace}; ip link delete ${name}o 2>/dev/null || true`);
+      await cleanUp();
     }
   });
 
