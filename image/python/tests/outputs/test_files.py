@@ -1,8 +1,11 @@
 """The server's side, with real files: other writers at the worst moment, and journals that cannot be merged."""
 
+import ctypes
+import io
 import json
 import logging
 import os
+import struct
 import time
 from contextlib import suppress
 from pathlib import Path
@@ -91,6 +94,18 @@ def test_a_file_that_is_deleted_just_before_the_rename_stays_deleted():
     with after_last_check(path.unlink), pytest.raises(FileNotFoundError):
         is_merged(path)
     assert os.listdir(path.parent) == []
+
+
+def test_a_file_watcher_sees_the_notebook_arrive_last():
+    path, libc, moved_from, moved_to = create("a.ipynb"), ctypes.CDLL(None), 0x40, 0x80
+    with open(libc.inotify_init(), "rb", buffering=0) as watcher:
+        libc.inotify_add_watch(watcher.fileno(), bytes(path.parent), moved_from | moved_to)
+        assert is_merged(path)
+        events, masks = io.BytesIO(watcher.read(4096)), []
+    while header := events.read(16):
+        _, mask, _, length = struct.unpack("iIII", header)
+        masks += [mask] if events.read(length).rstrip(b"\0") == b"a.ipynb" else []
+    assert masks[-1] == moved_to
 
 
 def test_a_merge_waits_for_git_but_not_for_a_stale_lock():

@@ -85,9 +85,10 @@ def replace_unchanged(source: str, target: str, expected: os.stat_result) -> boo
     return False
 
 
-def _exchange(one: str, other: str) -> None:
-    if _libc.renameat2(_AT_FDCWD, os.fsencode(one), _AT_FDCWD, os.fsencode(other), _RENAME_EXCHANGE) != 0:
-        raise os_error(ctypes.get_errno(), other)
+def _exchange(source: str, target: str) -> None:
+    # inotify reports two moves, in the order of the arguments. If the target left last, a file watcher would take it for deleted.
+    if _libc.renameat2(_AT_FDCWD, os.fsencode(target), _AT_FDCWD, os.fsencode(source), _RENAME_EXCHANGE) != 0:
+        raise os_error(ctypes.get_errno(), target)
 
 
 def require_writable(folder: str) -> None:
