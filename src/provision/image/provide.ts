@@ -17,8 +17,7 @@ export async function provideImage(image: string | undefined, packages: Notebook
   // The image may have been built for another cluster.
   if (built.exists) await refuseUnsupported(cacheDirectory(), packages, built.addedLock);
   if (existsSync(join(cacheDirectory(), 'bin/etcdutl')) && (built.exists || image !== undefined)) return built;
-  if (isCommandInCopy())
-    throw new UsageError('a versioned copy of Regent cannot build images', { next: 'Use a checkout or the installed package.' });
+  refuseBuildInCopy();
   return phase('node image', () =>
     withLock('the node image', buildLockWaitMs, async () => {
       const { buildImage } = await import('./build.ts');
@@ -30,20 +29,26 @@ export async function provideImage(image: string | undefined, packages: Notebook
 }
 
 /**
- * Refuses the requirements that a build would refuse. It builds nothing and pins no version.
+ * Refuses the Python requirements that a build would refuse. It builds nothing, but a later build uses the versions that it has downloaded.
  *
  * @throws {UsageError} if a requirement cannot be satisfied or is unsupported
  */
-export async function checkRequirements(cache: string, packages: NotebookPackages): Promise<void> {
+export async function checkRequirements(cache: string, packages: NotebookPackages, log: (line: string) => void): Promise<void> {
   const { addedLock } = nodeImage(cache, packages);
   if (packages.requirements.trim() === '' || existsSync(addedLock)) return refuseUnsupported(cache, packages, addedLock);
+  refuseBuildInCopy();
   const { resolvePackages } = await import('./packages.ts');
-  const { inTemporaryFolder } = await import('./steps.ts');
-  await inTemporaryFolder(cache, async (folder) => {
-    const lock = join(folder, 'lock.txt');
-    await resolvePackages(cache, packages, lock);
-    await refuseUnsupported(cache, packages, lock);
+  const { Installer } = await import('../needs/installer.ts');
+  await Installer.run(cache, log, async () => {
+    log('downloading the requirements to check them …');
+    if (!existsSync(addedLock)) await resolvePackages(cache, packages, addedLock);
+    await refuseUnsupported(cache, packages, addedLock);
   });
+}
+
+function refuseBuildInCopy(): void {
+  if (isCommandInCopy())
+    throw new UsageError('a versioned copy of Regent cannot build images', { next: 'Use a checkout or the installed package.' });
 }
 
 /** Reads the tag and id from the manifest of a `docker save` archive. */

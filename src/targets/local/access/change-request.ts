@@ -100,7 +100,8 @@ export async function localRequest({ name, api }: Cluster, options: Options, out
   const imagePlan = { settings, imageInputs, runningImage: null, previousRequirements: saved.imageInputs['requirements'] };
   if (options['dryRun'] === true && needsImage && settings.image === undefined && imageInputs['requirements'] !== undefined) {
     await provideNeeds({ python: true }, output);
-    await checkRequirements(cacheDirectory(), packagesOf(settings, imageInputs['requirements'], imagePlan.previousRequirements));
+    const packages = packagesOf(settings, imageInputs['requirements'], imagePlan.previousRequirements);
+    await checkRequirements(cacheDirectory(), packages, (line) => void (output.quiet || warn(line)));
   }
 
   async function loadImage(): Promise<string> {

@@ -1,7 +1,7 @@
 /** Tests the resolution of user packages and the translation of pip failures into error messages. */
 import assert from 'node:assert/strict';
 import { execFileSync, spawnSync } from 'node:child_process';
-import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
@@ -146,10 +146,10 @@ describe('packages from a local directory', { skip: skipUnless(hasPip, 'pip is m
       return { kind: 'minimal', requirements: local + list, ...(previous !== undefined && { previous: local + previous }) } as const;
     };
     const build = (list: string): Promise<unknown> => buildImage(cache, () => undefined, packages(list));
-    await assert.rejects(checkRequirements(cache, packages('chat')), /which one of the listed packages requires, cannot work/);
-    await assert.rejects(checkRequirements(cache, packages('chat==2.0')), /chat==2\.0: there is no such version/);
-    await checkRequirements(cache, packages('chat', 'jupyter-server-ydoc'));
-    assert.ok(!existsSync(nodeImage(cache, packages('chat')).addedLock), 'a check pins no version');
+    const check = (list: string, previous?: string): Promise<void> => checkRequirements(cache, packages(list, previous), () => undefined);
+    await assert.rejects(check('chat>=1'), /which one of the listed packages requires, cannot work/);
+    await assert.rejects(check('chat==2.0'), /chat==2\.0: there is no such version/);
+    await check('chat>=1', 'jupyter-server-ydoc');
 
     await assert.rejects(build('Jupyter.Server_ydoc'), {
       code: 'REGENT_USAGE',
