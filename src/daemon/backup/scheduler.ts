@@ -101,9 +101,12 @@ export class BackupScheduler {
   }
 
   async #runIfDue(): Promise<void> {
-    const { repository, scheduledJob, isHealthy } = this.#options;
-    if (repository === null || this.#nextAtMs === null) return;
-    const overdueMs = Date.now() - this.#nextAtMs;
+    const { repository, intervalMs, time, scheduledJob, isHealthy } = this.#options;
+    if (repository === null || intervalMs === null || this.#nextAtMs === null) return;
+    const nowMs = Date.now();
+    // If the clock has been set back, the next backup is due no later than it would be after one taken now.
+    this.#nextAtMs = Math.min(this.#nextAtMs, nextBackupMs(intervalMs, nowMs, { atMs: nowMs }, time));
+    const overdueMs = nowMs - this.#nextAtMs;
     if (overdueMs < 0) return this.#wakeIn(-overdueMs);
     if (overdueMs < healthWaitMs && !isHealthy()) return this.#wakeIn(healthCheckMs);
     const job: BackupJob = (signal) => scheduledJob(signal, this.#history.location === repository);

@@ -37,7 +37,12 @@ const retryMs = 5 * 60_000;
  * Returns when the next backup is due. It depends only on the last one, so another daemon continues the schedule, and any number of missed
  * times cause one backup. If a wrong clock dated the last one in the future, the delay is still at most one interval.
  */
-export function nextBackupMs(intervalMs: number, nowMs: number, last: Backup | 'failed' | null, time: TimeOfDay | null): number {
+export function nextBackupMs(
+  intervalMs: number,
+  nowMs: number,
+  last: Pick<Backup, 'atMs'> | 'failed' | null,
+  time: TimeOfDay | null,
+): number {
   if (last === 'failed') return nowMs + Math.min(retryMs, intervalMs);
   if (last === null) return nowMs;
   const lastMs = Math.min(last.atMs, nowMs);

@@ -120,3 +120,19 @@ test('with a time of day, a daemon that takes over neither repeats nor skips a b
   }
   assert.deepEqual(minutesOf('backup.completed'), [20, 90, 140]);
 });
+
+for (const [time, expected] of [
+  [null, [120, 180]],
+  [{ plainTime: '00:20', timeZone: 'UTC' }, [80, 140]],
+] as const)
+  test(`backups continue after the clock is set back (time of day: ${time !== null})`, async (t) => {
+    const { scheduler, advance, minutesOf } = hourly(t, { time });
+    // Timers follow the monotonic clock, so only the date is wrong.
+    const correctNow = Date.now.bind(Date);
+    const wrongClock = t.mock.method(Date, 'now', () => correctNow() + 365 * 24 * 60 * minuteMs);
+    await scheduler.start();
+    await advance(10);
+    wrongClock.mock.restore();
+    await advance(175);
+    assert.deepEqual(minutesOf('backup.completed').slice(1), expected);
+  });
