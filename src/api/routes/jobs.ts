@@ -81,7 +81,7 @@ const job = s.object<DescribedJob>({
   failsOnErrorOutput: s.optional(s.described(s.oneOf(true), 'Absent while the job only warns of an error that a cell shows')),
   isFailing: s.optional(s.boolean()),
   reportUrl: s.optional(s.string('Shows the newest successful report')),
-  warnings: s.optional(s.described(warnings, 'How an edit would change the due times of a job that 0.5.0 stored')),
+  warnings: s.optional(s.described(warnings, 'Due times that the job passes over, or that an edit would change in a job of 0.5.0')),
   recent: s.optional(s.described(s.array(recentRun), 'The last ten runs, oldest first')),
 });
 

@@ -12,6 +12,7 @@ import { refuse, withChanges, type JobChanges } from '../../domain/jobs/requests
 import { describeSchedule } from '../../domain/jobs/schedule-words.ts';
 import { needsBothDays, nextDueMs, type Schedule } from '../../domain/jobs/schedule.ts';
 import type { Node } from '../../ports/node-shell.ts';
+import { clockWarnings } from './clock-warnings.ts';
 import { defaultNameOf, notebookOf, pastDueMs, recipientsOf, scheduleOf } from './definition.ts';
 import type { Scheduler } from './scheduler.ts';
 
@@ -78,7 +79,7 @@ export function createJobActions(scheduler: Scheduler, askJobs: AskJobs, nodes: 
     description: descriptionOf(job),
     isFailing: isFailing(job),
     reportUrl: URL.parse(reportPathOf(job), cluster.url)?.href ?? reportPathOf(job),
-    warnings: scheduleDifferences(job).map(untilEdited),
+    warnings: [...clockWarnings(job, Date.now()), ...scheduleDifferences(job).map(untilEdited)],
     recent: job.runs.slice(-recentRuns).map(({ number, status, startedMs, endedMs }) => ({ number, status, startedMs, endedMs })),
   });
 

@@ -89,6 +89,37 @@ test('a run that outlasts its next due time is listed as running, and then as fa
   }
 });
 
+test('a job that waits because the clock was set back has a warning, until the clock catches up', async (t) => {
+  const yearMinutes = 365 * 24 * 60;
+  const warningsAt = async ({ actions }: ReturnType<typeof start>, atMinute: number) => {
+    t.mock.timers.setTime(startMs + atMinute * minute);
+    const { warnings } = (await actions.show({ job: 'job' })).job;
+    assert.deepEqual((await actions.list(undefined)).jobs[0]?.warnings, warnings);
+    return warnings;
+  };
+  t.mock.timers.enable({ apis: ['Date'], now: startMs });
+
+  const ranAhead = start();
+  await ranAhead.add();
+  assert.deepEqual(await warningsAt(ranAhead, 0.5), []);
+  ranAhead.at(yearMinutes);
+  assert.deepEqual(await warningsAt(ranAhead, yearMinutes), []);
+  assert.match((await warningsAt(ranAhead, 5))?.join() ?? '', /does not run before 2027-01-01T00:01:00Z.*clock was set back/);
+  assert.deepEqual(await warningsAt(ranAhead, yearMinutes + 0.5), []);
+  await ranAhead.actions.pause({ job: 'job' });
+  assert.deepEqual(await warningsAt(ranAhead, 5), []);
+
+  const addedAhead = start();
+  addedAhead.at(yearMinutes);
+  await addedAhead.add({ schedule: '@daily' });
+  assert.deepEqual(await warningsAt(addedAhead, yearMinutes + 60), []);
+  assert.equal((await warningsAt(addedAhead, yearMinutes - 60))?.length, 1);
+  await addedAhead.actions.remove({ job: 'job' });
+  addedAhead.at(5);
+  await addedAhead.add({ schedule: '@daily' });
+  assert.deepEqual(await warningsAt(addedAhead, 5), []);
+});
+
 test('a cancelled run does not end a failure', async () => {
   const { add, at, latest } = start();
   await add({ keep: 1 });
