@@ -45,6 +45,7 @@ export class BackupScheduler {
   #isActive = false;
   #isRunning = false;
   #nextAtMs: number | null = null;
+  #isNextARetry = false;
   #timer: NodeJS.Timeout | undefined;
 
   constructor(options: SchedulerOptions) {
@@ -90,6 +91,7 @@ export class BackupScheduler {
 
   #plan(last: Backup | 'failed' | null): void {
     if (this.#options.intervalMs === null) return;
+    this.#isNextARetry = last === 'failed';
     this.#nextAtMs = nextBackupMs(this.#options.intervalMs, Date.now(), last, this.#options.time);
     this.#wakeIn(this.#nextAtMs - Date.now());
   }
@@ -104,8 +106,8 @@ export class BackupScheduler {
     const { repository, intervalMs, time, scheduledJob, isHealthy } = this.#options;
     if (repository === null || intervalMs === null || this.#nextAtMs === null) return;
     const nowMs = Date.now();
-    // If the clock has been set back, the next backup is due no later than it would be after one taken now.
-    this.#nextAtMs = Math.min(this.#nextAtMs, nextBackupMs(intervalMs, nowMs, { atMs: nowMs }, time));
+    // If the clock has been set back, the next backup is due no later than it would be after an attempt now.
+    this.#nextAtMs = Math.min(this.#nextAtMs, nextBackupMs(intervalMs, nowMs, this.#isNextARetry ? 'failed' : { atMs: nowMs }, time));
     const overdueMs = nowMs - this.#nextAtMs;
     if (overdueMs < 0) return this.#wakeIn(-overdueMs);
     if (overdueMs < healthWaitMs && !isHealthy()) return this.#wakeIn(healthCheckMs);

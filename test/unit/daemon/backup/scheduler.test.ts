@@ -36,6 +36,13 @@ function hourly(t: TestContext, changes: Partial<SchedulerOptions> = {}) {
   return { scheduler: new BackupScheduler(options), options, advance, minutesOf };
 }
 
+/** Sets the date a year ahead, and returns a function that corrects it. Timers follow the monotonic clock, and are not affected. */
+function setClockAhead(t: TestContext) {
+  const correctNow = Date.now.bind(Date);
+  const wrongNow = t.mock.method(Date, 'now', () => correctNow() + 365 * 24 * 60 * minuteMs);
+  return () => wrongNow.mock.restore();
+}
+
 test('a standby takes no backup, and continues the schedule once it is active', async (t) => {
   const { scheduler, advance, minutesOf } = hourly(t, { findLatest: () => Promise.resolve(backupAt(50 * minuteMs)) });
   await advance(70);
@@ -127,12 +134,20 @@ for (const [time, expected] of [
 ] as const)
   test(`backups continue after the clock is set back (time of day: ${time !== null})`, async (t) => {
     const { scheduler, advance, minutesOf } = hourly(t, { time });
-    // Timers follow the monotonic clock, so only the date is wrong.
-    const correctNow = Date.now.bind(Date);
-    const wrongClock = t.mock.method(Date, 'now', () => correctNow() + 365 * 24 * 60 * minuteMs);
+    const correctClock = setClockAhead(t);
     await scheduler.start();
     await advance(10);
-    wrongClock.mock.restore();
+    correctClock();
     await advance(175);
     assert.deepEqual(minutesOf('backup.completed').slice(1), expected);
   });
+
+test('a failed backup is retried soon after the clock is set back', async (t) => {
+  const { scheduler, advance, minutesOf } = hourly(t, { scheduledJob: fail });
+  const correctClock = setClockAhead(t);
+  await scheduler.start();
+  await advance(2);
+  correctClock();
+  await advance(14);
+  assert.deepEqual(minutesOf('backup.failed').slice(1), [10, 15]);
+});
