@@ -66,7 +66,7 @@ const runBytes = 160 * 2 ** 20;
 /** Computing due times can take milliseconds, and a long step would cost the daemon its lease. The next decision follows at once. */
 const dueJobsPerDecision = 10;
 /** New rules change a zone's offset by less than this, unless the zone crosses the date line. */
-const zoneShiftLimitMs = 4 * 3_600_000;
+export const zoneShiftLimitMs = 4 * 3_600_000;
 
 export function decide(before: Ledger, observation: Observation, requests: readonly JobRequest[]): Decision {
   const { nowMs, writer, reports, renames } = observation;

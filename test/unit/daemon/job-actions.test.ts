@@ -120,6 +120,13 @@ test('a job that waits because the clock was set back has a warning, until the c
   assert.deepEqual(await warningsAt(addedAhead, 5), []);
 });
 
+test('a due time that new rules of the zone have moved is not blamed on the clock', async (t) => {
+  t.mock.timers.enable({ apis: ['Date'], now: startMs });
+  const { job } = await start().add({ schedule: '0 6 * * *' });
+  const { actions } = start({ stored: [{ ...job, nextMs: startMs + 7 * 60 * minute }] });
+  assert.deepEqual((await actions.show({ job: 'job' })).job.warnings, []);
+});
+
 test('a cancelled run does not end a failure', async () => {
   const { add, at, latest } = start();
   await add({ keep: 1 });
