@@ -61,7 +61,10 @@ export const newestFirst = <T extends Backup>(backups: readonly T[]): readonly T
  * @param keep a count that includes `latest`, a duration, or `all`
  */
 export function expiredBackups<T extends Backup>(earlier: readonly T[], latest: Backup, keep: string): readonly T[] {
-  const own = newestFirst(earlier).filter((backup) => isSameCluster(backup, latest) && backup.id !== latest.id);
+  // A backup with a later date was taken before the clock was set back, so it must not displace those taken since.
+  const own = newestFirst(earlier)
+    .filter((backup) => isSameCluster(backup, latest) && backup.id !== latest.id)
+    .toSorted((a, b) => Number(a.atMs > latest.atMs) - Number(b.atMs > latest.atMs));
   const keepMs = durationMs(keep);
   // Ages count from the previous backup, so that the first one after a restore or a long outage does not delete all others.
   const referenceMs = Math.min(own[0]?.atMs ?? Infinity, latest.atMs);

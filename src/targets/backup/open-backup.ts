@@ -4,7 +4,9 @@ import { BackupRepository } from '../../adapters/backup/repository.ts';
 import type { Options } from '../../config/options.ts';
 import { sourcesOf } from '../../config/sources.ts';
 import { readSettings } from '../../domain/settings.ts';
+import { warn, type Output } from '../../util/output.ts';
 import { chooseBackup } from './choose-backup.ts';
+import { describeBackup } from './format.ts';
 import { givenRepository } from './repository-options.ts';
 import type { RestoreJob } from './restore-job.ts';
 
@@ -34,6 +36,7 @@ export function restoreRequest(wanted: string | undefined, options: RestoreOptio
 /** @param resumedIdOf the backup of a cluster's interrupted restore, which is kept even if a newer one has appeared */
 export async function openBackup(
   { wanted, name: givenName, access, options }: RestoreRequest,
+  output: Output,
   resumedIdOf: (name: string) => string | undefined = () => undefined,
 ): Promise<RestoreJob> {
   const repository = new BackupRepository(access);
@@ -43,5 +46,7 @@ export async function openBackup(
   const name = givenName ?? chosen.cluster;
   const resumedId = isById ? undefined : resumedIdOf(name);
   const backup = backups.find(({ id, cluster }) => id === resumedId && cluster === chosen.cluster) ?? chosen;
+  if (!isById && backup.atMs > Date.now())
+    warn(output, `${describeBackup(backup)} is dated in the future, so it may not be the latest. To restore another, pass its id`);
   return { name, access, repository, backup, manifest: await repository.readManifest(backup) };
 }

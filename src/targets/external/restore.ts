@@ -30,7 +30,7 @@ export async function restoreForRun(request: RestoreRequest, output: Output): Pr
   const folder = absolutePath(String(options.configDir));
   requireRoot();
   await provideNeeds({ programs: backupPrograms }, output);
-  const job = await openBackup(request);
+  const job = await openBackup(request, output);
   exitOnInterrupt(output.err, 'Repeat the command to continue.');
   const { name, backup, manifest } = job;
   requireEmptyShare(share, backup.id);

@@ -87,3 +87,31 @@ test("a restore for run keeps the storage of a cluster of run, but not a local c
     assert.equal(gatherSettings({ config: JSON.parse(stdout).config }, {}).storage, expected);
   }
 });
+
+test('a restore warns if the backup that it takes as the latest is dated in the future', async (t) => {
+  const { url } = await TestEtcd.start();
+  const [lost, original, location] = [newFolder(), newFolder(), newFolder()];
+  const [keyFile, backupPasswordFile] = [join(lost, 'key'), join(lost, 'password')];
+  writeFileSync(backupPasswordFile, 'secret\n', { mode: 0o600 });
+  const settings = { ...gatherSettings({ name: 'lab', infraEtcd: url, backupRepository: location, backupPasswordFile }, {}), keyFile };
+  await createClusterStore({ endpoints: [url], clusterName: 'lab', keyFile }).secret('jupyter-token', async () => 'a'.repeat(64));
+  const state = { ...readHostFiles(settings, assert.fail), secrets: {} };
+  sampleFiles('create', original);
+  t.mock.timers.enable({ apis: ['Date'], now: Date.now() + 365 * 86_400_000 });
+  const { id } = await new BackupRepository(configuredAccess(settings)).save(
+    cluster,
+    () => [archiveOf(original)],
+    () => Promise.resolve(state),
+  );
+  t.mock.timers.reset();
+
+  const restore = async (name: string, ...wanted: string[]) => {
+    const source = ['--repository', location, '--password-file', backupPasswordFile, '--from', 'lab'];
+    const target = ['--name', name, '--share', newFolder(), '--config-dir', newFolder()];
+    const result = await tryCommand(process.execPath, [main, 'restore', ...wanted, ...source, ...target], { timeoutMs: 240_000 });
+    assert.equal(result.exitCode, 0, result.stderr);
+    return result.stderr;
+  };
+  assert.match(await restore('latest'), new RegExp(`backup ${id} .* is dated in the future`));
+  assert.doesNotMatch(await restore('by-id', id), /future/);
+});

@@ -49,7 +49,7 @@ export async function restoreLocally(request: RestoreRequest, output: Output): P
   checkHostFor('restore');
   // The backup's settings determine the other needs.
   await provideNeeds({ programs: { ...clusterPrograms, ...backupPrograms } }, output);
-  const job = await openBackup(request, (name) => readRestoreRecord(name)?.backupId);
+  const job = await openBackup(request, output, (name) => readRestoreRecord(name)?.backupId);
   exitOnInterrupt(output.err, 'Repeat the command to continue.');
   await restoreJob(job, { ...request.options, name: job.name }, withClusterName(output, job.name, process.env));
 }

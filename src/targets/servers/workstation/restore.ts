@@ -16,7 +16,7 @@ export async function restoreToServers(path: string, request: RestoreRequest, ou
   const [overridden] = Object.keys(sourcesOf(options, process.env).at(-1)?.values ?? {});
   if (overridden !== undefined) throw new UsageError(`--${overridden} does not apply to servers`, { next: `Set it in ${path}.` });
   await provideNeeds({ page: true, programs: backupPrograms }, output);
-  const { repository, backup, manifest } = await openBackup(request);
+  const { repository, backup, manifest } = await openBackup(request, output);
   const file = readClusterFile(path);
   warnOfRestoredState(manifest, output);
   const kept = keptSettings(file, manifest, output);

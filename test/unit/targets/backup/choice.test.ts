@@ -38,3 +38,10 @@ test('a restore takes the latest backup, unless that could belong to another clu
   assert.throws(() => chooseBackup(own, undefined, 'a'), { code: 'REGENT_USAGE' });
   for (const id of ['', 'f']) assert.throws(() => chooseBackup(own, undefined, id), { code: 'REGENT_NO_BACKUP' });
 });
+
+test('backups that a wrong clock dated in the future do not displace those taken since', () => {
+  const latest = backup('new', 10);
+  const expired = (keep: string) => expiredBackups([backup('f1', 400), backup('f2', 401), ...own], latest, keep).map(({ id }) => id);
+  assert.deepEqual(expired('3'), ['a1', 'f2', 'f1']);
+  assert.deepEqual(expired('1d'), ['a1']);
+});
