@@ -90,6 +90,9 @@ const deadPeerDetection = (side: 'client' | 'server'): Readonly<Record<string, s
 const replicationOptions = (replicas: number): Readonly<Record<string, string>> => ({
   // With three replicas, the volume survives the loss of one. After losing two it refuses reads and writes, to prevent split brain.
   'cluster.quorum-type': replicas > 2 ? 'auto' : 'none',
+  // A brick can lose an acknowledged rename, or apply one to an outdated file. The two bricks that agree win, as every acknowledged change
+  // has reached two. Otherwise the file would be unreadable.
+  'cluster.favorite-child-policy': replicas > 2 ? 'majority' : 'none',
   'cluster.self-heal-daemon': 'on',
   // The self-heal daemon repairs a returning brick. These options let a client also heal a file that it opens before then.
   'cluster.data-self-heal': 'on',

@@ -84,6 +84,22 @@ print(len(text))`;
     for (const brick of [1, 2]) await outdatedBrick(brick);
   });
 
+  test('a file that was replaced while a brick was down stays readable if it is moved before the heal', async () => {
+    for (const brick of [0, 1, 2]) {
+      const folder = `${volume.shares[0]}/moved-${brick}`;
+      await volume.sh(`mkdir -p ${folder}/target; cd ${folder}; echo old >a`);
+      await volume.killBrick(brick);
+      await volume.sh(`cd ${folder}; echo new >b; mv b a`);
+      await volume.restartBricks();
+      // The name is cached, so no lookup heals it first, and the brick moves the old file.
+      await python('-c', 'import os, sys; os.rename(*sys.argv[1:])', `${folder}/a`, `${folder}/target/a`);
+      const uncached = await volume.mountAgain();
+      assert.equal((await volume.sh(`cat ${uncached}/moved-${brick}/target/a; umount ${uncached}`)).trim(), 'new', `brick ${brick}`);
+      await volume.heal();
+      assert.equal((await volume.sh(`cat ${volume.brick(brick)}/moved-${brick}/target/a`)).trim(), 'new', `brick ${brick}`);
+    }
+  });
+
   /** Runs Python in a new folder with `f` open on `log`. Resolves when `first` has run, to a function that runs `then`. */
   async function pausedWriter(folder: string, first: string, then: string): Promise<() => Promise<string>> {
     const program = [

@@ -16,7 +16,7 @@ const titlesByFile: Readonly<Record<string, readonly string[]>> = {
     'a restore without names',
   ],
   'cluster/rig/server-forwarding': ["routes only the cluster's traffic"],
-  'cluster/rig/share-cache': ['a brick that missed changes causes no stale read'],
+  'cluster/rig/share-cache': ['a brick that missed changes causes no stale read', 'a file that was replaced while a brick was down'],
   'cluster/rig/stale-reads': ["synced data is read after the writer's host is lost", 'a heal keeps a synced write'],
   'cluster/rig/storage-folder/apply': ['apply refuses a file in the share'],
   'cluster/rig/stuck-heal': ['links heal although only brick'],

@@ -23,8 +23,6 @@ async function readVolume(context: HookContext): Promise<VolumeInfo> {
 
 /** The options in which servers differ from a local cluster. */
 export const serverVolumeOptions: VolumeInfo = {
-  // If a disk loses an acknowledged rename anyway, the two bricks that agree win. Otherwise the file would be unreadable.
-  'cluster.favorite-child-policy': 'majority',
   // A heal can overwrite a concurrent write that has missed its source. A client would start one with every access, just before it writes.
   'cluster.data-self-heal': 'off',
   // A deploy waits for these periodic runs, because `gluster volume heal` can block the pool for minutes.
