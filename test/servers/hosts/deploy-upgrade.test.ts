@@ -7,6 +7,7 @@ import { Site } from './site/site.ts';
 import { checkRestartUnderLock } from './stale-read-checks.ts';
 
 const releases: readonly Release[] = [
+  { commit: 'a038f423', version: '0.6.0' },
   { commit: '1656fd76', version: '0.5.0' },
   { commit: '48c385b3', version: '0.4.0' },
   { commit: '27ab5502', version: '0.3.0' },

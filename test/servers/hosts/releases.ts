@@ -10,15 +10,15 @@ import { programEnvironment } from '../../../src/util/program-environment.ts';
 import { isFullRun } from '../../support/extent.ts';
 import { thisCheckout } from './test-host.ts';
 
-/** Early 0.1.0, late 0.1.0, 0.3.0, 0.4.0, 0.5.0 and 0.6.0. */
-export type ReleaseCommit = '8e28db5' | 'ebfde5d' | '27ab5502' | '48c385b3' | '1656fd76' | 'a038f423';
+/** Early 0.1.0, late 0.1.0, 0.3.0, 0.4.0, 0.5.0, 0.6.0 and 0.7.0. */
+export type ReleaseCommit = '8e28db5' | 'ebfde5d' | '27ab5502' | '48c385b3' | '1656fd76' | 'a038f423' | '4c919674';
 
 /** The newest release, from which the upgrade tests start. */
-export const lastRelease = { commit: 'a038f423', version: '0.6.0' } as const;
+export const lastRelease = { commit: '4c919674', version: '0.7.0' } as const;
 
 /** The releases that this run upgrades. The default run takes late 0.1.0 and the newest. */
 export const releaseCommits: readonly ReleaseCommit[] = isFullRun
-  ? ['8e28db5', 'ebfde5d', '27ab5502', '48c385b3', '1656fd76', lastRelease.commit]
+  ? ['8e28db5', 'ebfde5d', '27ab5502', '48c385b3', '1656fd76', 'a038f423', lastRelease.commit]
   : ['ebfde5d', lastRelease.commit];
 
 let history: Promise<unknown> | undefined;

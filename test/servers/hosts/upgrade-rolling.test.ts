@@ -23,6 +23,7 @@ const releases = [
   { commit: '27ab5502', version: '0.3.0' },
   { commit: '48c385b3', version: '0.4.0' },
   { commit: '1656fd76', version: '0.5.0' },
+  { commit: 'a038f423', version: '0.6.0' },
   lastRelease,
 ] as const;
 
@@ -98,7 +99,7 @@ function upgradeTests({ commit, version: released }: (typeof releases)[number]):
   }
 
   // 0.5.0 has another build of Node.
-  if (commit === lastRelease.commit || released === '0.5.0')
+  if (commit === lastRelease.commit || ['0.5.0', '0.6.0'].includes(released))
     slowTest('a failed upgrade returns every service to the release and its Node', () =>
       withEdit(
         cluster,
@@ -139,7 +140,7 @@ function upgradeTests({ commit, version: released }: (typeof releases)[number]):
 
   if (!is030) test('its earlier versions and deleted files can be restored', () => assertHistoryKept('upgraded'));
 
-  if (commit === lastRelease.commit)
+  if (commit === lastRelease.commit || released === '0.6.0')
     slowTest("the release's command downgrades it, and it is upgraded again", async () => {
       for (const checkout of [await prepareRelease(commit), thisCheckout]) {
         cluster.launcher = join(checkout, 'regent');
@@ -202,8 +203,8 @@ function upgradeTests({ commit, version: released }: (typeof releases)[number]):
     await host.install();
     cluster.launcher = join(thisCheckout, 'regent');
     await cluster.run('restore', ...repository);
-    // The cache was the release's default, and a backup holds only the settings that were given.
-    await assertDataKept({ hasCache: false });
+    // The cache was the release's default, and backups record the defaults only since 0.7.0.
+    await assertDataKept({ hasCache: !['0.3.0', '0.4.0', '0.5.0', '0.6.0'].includes(released) });
     if (!is030) await assertHistoryKept('restored');
   });
 }
