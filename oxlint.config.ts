@@ -42,7 +42,7 @@ const mayImport: Record<string, readonly string[]> = {
   ],
 };
 /** For each module, the further modules from which it may import types only. */
-const mayImportTypes: Record<string, readonly string[]> = { machines: ['ports'] };
+const mayImportTypes: Record<string, readonly string[]> = { machines: ['ports'], inspector: ['machines'] };
 /** For each module, the single files or folders that it may import from other modules. */
 const mayImportPaths: Record<string, string> = {
   domain: 'util/ipv4.ts',

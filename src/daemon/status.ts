@@ -1,5 +1,4 @@
 /** Derives the status that the API reports from the statechart. */
-import type { AnyMachineSnapshot } from 'xstate';
 import { electionTimes } from '../domain/etcd/election-times.ts';
 import { quorumLossOf } from '../domain/etcd/quorum-advice.ts';
 import { starvationMessage } from '../domain/etcd/starvation.ts';
@@ -18,7 +17,7 @@ export function statusOf(daemon: DaemonContext): ClusterStatus {
   const containers = Object.values(facts.containers);
   const nameOf = (slot: number | string): string => facts.containers[slot]?.name ?? facts.containers[slot]?.taskId ?? `slot ${slot}`;
   const { removal, busyKernels } = snapshot.context;
-  const isSaving = (snapshot.children['evacuation']?.getSnapshot() as AnyMachineSnapshot | undefined)?.hasTag('saving') === true;
+  const isSaving = snapshot.children.evacuation?.getSnapshot().hasTag('saving') === true;
   return {
     name: facts.name,
     size: facts.size,
@@ -41,7 +40,7 @@ export function statusOf(daemon: DaemonContext): ClusterStatus {
     exposure: facts.exposure,
     decisions: daemon.recentEvents(),
     waitingFor: facts.whole ? [] : [...facts.waitingFor, ...waitsOf(snapshot, nameOf)],
-    ...(facts.state.includes('membership.quorumLost') && { quorumLoss: quorumLossOf(snapshot.context.reports, statusesOf(snapshot)) }),
+    ...(snapshot.hasTag('quorumLost') && { quorumLoss: quorumLossOf(snapshot.context.reports, statusesOf(snapshot)) }),
     distrusted: Object.values(facts.agents).flatMap(({ distrusted }) => distrusted ?? []),
     drained: snapshot.context.orders.drained,
     ...(removal !== null &&
@@ -64,7 +63,7 @@ export function statusOf(daemon: DaemonContext): ClusterStatus {
     pid: process.pid,
     version,
     snapshots: snapshot.context.snapshots,
-    isSnapshotting: (snapshot.children['snapshots']?.getSnapshot() as AnyMachineSnapshot | undefined)?.hasTag('busy') ?? false,
+    isSnapshotting: snapshot.children.snapshots?.getSnapshot().hasTag('busy') ?? false,
     isOnlyEtcdFull: facts.isOnlyEtcdFull ?? false,
     management: managementOf(snapshot),
   };

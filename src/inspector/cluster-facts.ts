@@ -1,44 +1,21 @@
 /** Derives the cluster's facts from its statechart and child actors, for the Cluster view and `regent status`. */
+import type { SnapshotFrom } from 'xstate';
 import type { ContainerReport } from '../domain/containers/container-reports.ts';
 import { penaltyOf, agentAvoidedEvent, type LaunchFailuresByAgent } from '../domain/mesos/launch-failures.ts';
-import type { Leader, MemberStatus } from '../domain/etcd/leadership.ts';
-import { isMemberOf, type ListedMember } from '../domain/etcd/membership.ts';
-import { nameAt, nameOf, type NameTable } from '../domain/containers/naming.ts';
+import type { MemberStatus } from '../domain/etcd/leadership.ts';
+import { isMemberOf } from '../domain/etcd/membership.ts';
+import { nameAt, nameOf } from '../domain/containers/naming.ts';
 import type { StoredCommands } from '../domain/changes/operator-commands.ts';
 import type { PlacementOffer } from '../domain/mesos/placement.ts';
+import { releasedState } from '../domain/monitoring/released-names.ts';
+import type { clusterMachine } from '../machines/cluster.machine.ts';
 import type { Clock } from '#inspector/clock.ts';
 import { withDisplayNames } from './display-names.ts';
 import type { AgentFacts, ClusterFacts, ContainerFacts, EtcdFacts, GatewayFacts } from './facts.ts';
 import { UnreachableHosts } from './unreachable-hosts.ts';
-import { wordsIn } from './waits.ts';
+import { wordsIn, type ContainerActor } from './waits.ts';
 
-/** The part of `SnapshotFrom<typeof clusterMachine>` that this module reads. */
-export interface ClusterSnapshot {
-  readonly value: unknown;
-  getMeta?(): Readonly<Record<string, unknown>>;
-  readonly context: {
-    readonly name: string;
-    readonly size: number;
-    readonly frameworkId: string | null;
-    readonly reports: Readonly<Record<number, ContainerReport>>;
-    readonly names: NameTable;
-    readonly leader: Leader | null;
-    readonly healthy: readonly string[];
-    readonly listed: readonly ListedMember[];
-    readonly published?: Readonly<Record<string, string>>;
-    readonly exposed: { readonly epoch: number; readonly container: string | null };
-    readonly heldOffers: readonly PlacementOffer[];
-    readonly shortage: string;
-    readonly troubles: LaunchFailuresByAgent;
-    readonly orders: StoredCommands;
-  };
-  readonly children: object;
-}
-
-interface Child {
-  readonly sessionId: string;
-  getSnapshot(): { readonly value?: unknown; readonly context?: unknown; getMeta?(): Readonly<Record<string, unknown>> };
-}
+export type ClusterSnapshot = SnapshotFrom<typeof clusterMachine>;
 
 export interface ClusterFactsOptions {
   readonly clock: Clock;
@@ -83,8 +60,7 @@ export function createClusterFacts({
   };
 
   return (snapshot, events = []) => {
-    const { value, context } = snapshot;
-    const children = snapshot.children as Readonly<Record<string, Child | undefined>>;
+    const { value, context, children } = snapshot;
     const statuses = statusesOf(snapshot);
     for (const { agentId, hostname } of [...context.heldOffers, ...events.flatMap(offersIn)]) noteAgent(agentId, hostname);
     const reports = Object.values(context.reports);
@@ -94,9 +70,9 @@ export function createClusterFacts({
     const containers: Record<string, ContainerFacts> = {};
     for (const report of reports) {
       const { slot, taskId, phase, agentId, address, containerId, replaces } = report;
-      const child = children[`container-${slot}`];
+      const child = children[`container-${slot}`] as ContainerActor | undefined;
       const inner = child?.getSnapshot();
-      const state = statePath(inner?.value);
+      const state = releasedState('container', inner?.value);
       const known = since.get(taskId);
       const sinceMs = known?.state === state ? known.sinceMs : clock.now();
       if (known?.state !== state) since.set(taskId, { state, sinceMs });
@@ -115,27 +91,25 @@ export function createClusterFacts({
         etcd: etcdOf(report, context, statuses),
         hostsJupyter: context.exposed.container === taskId,
         replaces,
-        why: whyOf(inner?.context),
-        ...starvedIn(inner?.context),
-        ...kernelsIn(inner?.context),
+        why: inner?.context.why ?? '',
+        ...(inner?.context.cpuWaitMsPerS != null && { cpuWaitMsPerS: inner.context.cpuWaitMsPerS }),
+        ...(inner?.context.kernels != null && { kernels: inner.context.kernels }),
       };
     }
     for (const taskId of since.keys()) if (!reports.some((report) => report.taskId === taskId)) since.delete(taskId);
 
-    const regions = regionsOf(value);
     const lost = reports.filter(({ phase, taskId }) => phase === 'member' && !context.healthy.includes(taskId));
     const alarms = new Set(statuses.flatMap((status) => status.alarms ?? []));
     // A full etcd quota is reported apart from other alarms, because Jupyter and repairs keep working.
     const isEtcdFull = alarms.delete('NOSPACE');
     const isOperational =
       // Without a Mesos subscription, no container could be replaced.
-      regions['session'] === 'subscribed' &&
-      regions['membership'] === 'whole' &&
-      regions['leadership'] === 'settled' &&
-      // A routine audit of the hostnames counts as healthy until it finds a mismatch.
-      (regions['naming'] === 'current' || regions['naming'] === 'auditing') &&
-      regions['service'] === 'exposed' &&
-      regions['storage'] !== 'unavailable' &&
+      snapshot.hasTag('subscribed') &&
+      snapshot.hasTag('membershipComplete') &&
+      snapshot.hasTag('leaderElected') &&
+      snapshot.hasTag('hostnamesCurrent') &&
+      snapshot.hasTag('jupyterServing') &&
+      !snapshot.hasTag('storageUnavailable') &&
       reports.length === context.size &&
       reports.every(({ phase }) => phase === 'member') &&
       lost.length === 0 &&
@@ -152,7 +126,7 @@ export function createClusterFacts({
     const facts: ClusterFacts = {
       name: context.name,
       size: context.size,
-      state: statePath(value),
+      state: releasedState('cluster', value),
       whole: isOperational && !isEtcdFull,
       frameworkId: context.frameworkId,
       names: context.names,
@@ -171,14 +145,12 @@ export function createClusterFacts({
       ),
       containers,
       ...(isEtcdFull && isOperational && { isOnlyEtcdFull: true }),
-      storage: storageOf(regions['storage']),
-      masters: mastersOf(children['mesosSession'], masters),
-      daemons: [{ ...daemon, leads: regions['membership'] !== undefined || statePath(value).startsWith('paused') }],
+      storage: snapshot.hasTag('storageAvailable') ? 'available' : snapshot.hasTag('storageUnavailable') ? 'unavailable' : 'unknown',
+      masters: mastersOf(snapshot, masters),
+      daemons: [{ ...daemon, leads: snapshot.hasTag('serving') || snapshot.hasTag('paused') }],
       ...(gateways !== undefined && { gateways: gateways() }),
       waits: [
-        ...new Set(
-          [snapshot, children['gateway']?.getSnapshot()].flatMap((part) => wordsIn(part).flatMap(({ waitsFor }) => waitsFor ?? [])),
-        ),
+        ...new Set([snapshot, children.gateway?.getSnapshot()].flatMap((part) => wordsIn(part).flatMap(({ waitsFor }) => waitsFor ?? []))),
       ],
       blockers,
       waitingFor: [
@@ -234,56 +206,21 @@ function lagOf(status: MemberStatus | undefined, leading: MemberStatus | undefin
 
 /** The members' responses to the latest poll. */
 export function statusesOf({ children }: Pick<ClusterSnapshot, 'children'>): readonly MemberStatus[] {
-  const { leaderWatch } = children as { readonly leaderWatch?: Child };
-  const context = leaderWatch?.getSnapshot().context as { statuses?: readonly MemberStatus[] } | undefined;
-  return context?.statuses ?? [];
+  return children.leaderWatch?.getSnapshot().context.statuses ?? [];
 }
 
-function mastersOf(session: Child | undefined, addresses: readonly string[]): ClusterFacts['masters'] {
-  const { value, context } = session?.getSnapshot() ?? {};
-  const state = statePath(value);
-  const { master, masters } = (context ?? {}) as { master?: unknown; masters?: readonly string[] };
-  // The master that accepted the subscription is the leader, because the others redirect to it.
-  const leading = state.includes('subscribed') && typeof master === 'string' ? master : null;
-  return { state, addresses, leading, known: state.startsWith('connected') ? (masters ?? []) : [] };
-}
-
-function whyOf(context: unknown): string {
-  const why = (context as { why?: unknown } | undefined)?.why;
-  return typeof why === 'string' ? why : '';
-}
-
-function starvedIn(context: unknown): Pick<ContainerFacts, 'cpuWaitMsPerS'> {
-  const wait = (context as { cpuWaitMsPerS?: unknown } | undefined)?.cpuWaitMsPerS;
-  return typeof wait === 'number' ? { cpuWaitMsPerS: wait } : {};
-}
-
-function kernelsIn(context: unknown): Pick<ContainerFacts, 'kernels'> {
-  const kernels = (context as { kernels?: ContainerFacts['kernels'] | null } | undefined)?.kernels;
-  return kernels == null ? {} : { kernels };
+function mastersOf({ children }: ClusterSnapshot, addresses: readonly string[]): ClusterFacts['masters'] {
+  const session = children.mesosSession?.getSnapshot();
+  return {
+    state: releasedState('mesosSession', session?.value),
+    addresses,
+    // The master that accepted the subscription is the leader, because the others redirect to it.
+    leading: session?.hasTag('subscribed') === true ? session.context.master : null,
+    known: session?.hasTag('connected') === true ? session.context.masters : [],
+  };
 }
 
 function offersIn(event: unknown): readonly PlacementOffer[] {
   const { type, offers } = (event ?? {}) as { type?: unknown; offers?: readonly PlacementOffer[] };
   return type === 'offers.received' && offers !== undefined ? offers : [];
-}
-
-/** The states of the parallel regions of `serving`, by region name. Empty outside `serving`. */
-function regionsOf(value: unknown): Readonly<Record<string, unknown>> {
-  const serving = (value as { serving?: unknown } | null)?.serving;
-  return typeof serving === 'object' && serving !== null ? (serving as Record<string, unknown>) : {};
-}
-
-function storageOf(state: unknown): ClusterFacts['storage'] {
-  return state === 'available' || state === 'unavailable' ? state : 'unknown';
-}
-
-/** Formats a state value as its leaf paths, such as `serving.membership.whole; serving.leadership.settled`. */
-export function statePath(value: unknown, prefix = ''): string {
-  if (typeof value === 'string') return prefix === '' ? value : `${prefix}.${value}`;
-  if (typeof value !== 'object' || value === null) return prefix;
-  const inside = Object.entries(value);
-  // A region without child states has the value `{}`.
-  if (inside.length === 0) return prefix;
-  return inside.map(([key, inner]) => statePath(inner, prefix === '' ? key : `${prefix}.${key}`)).join('; ');
 }

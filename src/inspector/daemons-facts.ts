@@ -4,7 +4,7 @@ import type { ClusterFacts } from './facts.ts';
 
 /** A daemon's cluster statechart. */
 export interface WatchedDaemon {
-  getSnapshot(): ClusterSnapshot & { readonly status: string };
+  getSnapshot(): ClusterSnapshot;
 }
 
 export interface DaemonsFacts {

@@ -1,49 +1,54 @@
-/** Describes what the cluster's statechart and its children wait for, using their state labels (src/machines/labels.ts). */
-
+/** Describes what the cluster's statechart and its children wait for, from the labels of their states. */
+import type { ActorRefFrom } from 'xstate';
 import type { StateWords } from '#inspector/state-words.ts';
+import type { containerMachine } from '../machines/container.machine.ts';
+import type { ClusterSnapshot } from './cluster-facts.ts';
 
-/** Part of an XState snapshot. */
-interface Waiting {
-  getMeta?: () => Readonly<Record<string, unknown>>;
-  readonly context?: unknown;
-  readonly children?: object;
+export type ContainerActor = ActorRefFrom<typeof containerMachine>;
+
+interface Labelled {
+  getMeta(): Readonly<Record<string, unknown>>;
 }
 
-interface WaitLabels {
-  readonly waitsFor: string;
-  readonly operator: string;
-}
-
-interface Wait extends WaitLabels {
+interface Wait {
   /** The component that waits. Several may wait for the same thing. */
   readonly subject: string;
+  readonly waitsFor: string;
+  /** The reason that its statechart last recorded; may be empty. */
   readonly reason: string;
+  readonly operator: string;
 }
-
-/** The child actors to report, in dependency order: the later ones make no progress without the Mesos subscription. */
-const parts: readonly (readonly [child: string, subject: string])[] = [
-  ['mesosSession', 'the Mesos subscription'],
-  ['membership', 'the etcd membership'],
-  ['gateway', 'the Jupyter route'],
-];
 
 /**
  * Returns one sentence for each distinct wait, with the likely root cause first.
  *
  * @param nameOf returns the display name of the container in a slot
  */
-export function waitsOf(snapshot: Waiting, nameOf: (slot: number) => string): readonly string[] {
-  const children = (snapshot.children ?? {}) as Readonly<Record<string, { getSnapshot(): Waiting } | undefined>>;
-  const of = (subject: string, part: Waiting | undefined): readonly Wait[] =>
-    part === undefined ? [] : waitLabelsOf(part).map((words) => ({ subject, reason: reasonOf(part.context), ...words }));
-  const [session = [], ...others] = parts.map(([child, subject]) => of(subject, children[child]?.getSnapshot()));
-  const containers = Object.keys(children)
-    .filter((id) => /^container-\d+$/.test(id))
-    .toSorted()
-    .flatMap((id) => of(nameOf(Number(id.slice('container-'.length))), children[id]?.getSnapshot()));
-  // The daemon comes last, because its waits mostly follow from the others.
-  const all = [...session, ...containers, ...others.flat(), ...of('the daemon', snapshot)];
+export function waitsOf(snapshot: ClusterSnapshot, nameOf: (slot: number) => string): readonly string[] {
+  const { children } = snapshot;
+  const session = children.mesosSession?.getSnapshot();
+  const membership = children.membership?.getSnapshot();
+  const step = membership?.context.step;
+  const gateway = children.gateway?.getSnapshot();
+  const all = [
+    // Nothing else makes progress without the subscription.
+    ...waitsIn('the Mesos subscription', session, session?.context.why),
+    ...Array.from({ length: snapshot.context.size }, (_, slot) => {
+      const container = (children[`container-${slot}`] as ContainerActor | undefined)?.getSnapshot();
+      return waitsIn(nameOf(slot), container, container?.context.why);
+    }).flat(),
+    ...waitsIn('the etcd membership', membership, step?.kind === 'wait' ? step.why : ''),
+    ...waitsIn('the Jupyter route', gateway, gateway?.context.failure.words),
+    // The daemon's own waits mostly follow from the others.
+    ...waitsIn('the daemon', snapshot),
+  ];
   return [...Map.groupBy(all, ({ waitsFor, reason }) => `${waitsFor} ${reason}`).values()].map(formatWaits);
+}
+
+function waitsIn(subject: string, snapshot: Labelled | undefined, reason = ''): readonly Wait[] {
+  return wordsIn(snapshot).flatMap(({ waitsFor, operator }) =>
+    waitsFor === undefined || operator === undefined ? [] : [{ subject, waitsFor, reason, operator }],
+  );
 }
 
 function formatWaits(waits: readonly Wait[]): string {
@@ -52,25 +57,8 @@ function formatWaits(waits: readonly Wait[]): string {
   return `${waits.length === 1 ? '' : 'each of '}${subjects} waits for ${waitsFor}${reason === '' ? '' : ` (${reason})`}. ${operator}`;
 }
 
-function waitLabelsOf(part: Waiting): readonly WaitLabels[] {
-  return wordsIn(part).flatMap(({ waitsFor, operator }) =>
-    waitsFor === undefined || operator === undefined ? [] : [{ waitsFor, operator }],
-  );
-}
-
 /** Returns the labels of the innermost labelled active states, which are more specific than those of their ancestors. */
-export function wordsIn(snapshot: Pick<Waiting, 'getMeta'> | undefined): readonly StateWords[] {
-  const all = Object.entries(snapshot?.getMeta?.() ?? {}).filter(([, meta]) => meta !== undefined);
+export function wordsIn(snapshot: Labelled | undefined): readonly StateWords[] {
+  const all = Object.entries(snapshot?.getMeta() ?? {}).filter(([, meta]) => meta !== undefined);
   return all.filter(([id]) => !all.some(([other]) => other.startsWith(`${id}.`))).map(([, meta]) => meta as StateWords);
-}
-
-/** Returns the reason for the wait that a statechart last stored in its context, or an empty string. */
-function reasonOf(context: unknown): string {
-  const { why, step, failure } = (context ?? {}) as {
-    why?: unknown;
-    step?: { kind?: unknown; why?: unknown };
-    failure?: { words?: unknown };
-  };
-  const reason = why ?? (step?.kind === 'wait' ? step.why : undefined) ?? failure?.words;
-  return typeof reason === 'string' ? reason : '';
 }

@@ -40,6 +40,7 @@ export const mesosSessionMachine = setup({
     context: {} as MesosSessionContext,
     events: {} as MesosSessionEvent,
     meta: {} as StateMeta,
+    tags: {} as 'connected' | 'subscribed',
   },
   actors: {
     subscription: callbackSlot<{ frameworkId: string | null }>('subscription'),
@@ -66,6 +67,7 @@ export const mesosSessionMachine = setup({
   initial: 'connected',
   states: {
     connected: {
+      tags: 'connected',
       initial: 'opening',
       invoke: {
         id: 'subscription',
@@ -112,6 +114,7 @@ export const mesosSessionMachine = setup({
           after: { subscribeMs: { target: '#backingOff', actions: assign({ why: 'the master did not answer SUBSCRIBE in time' }) } },
         },
         subscribed: {
+          tags: 'subscribed',
           initial: 'hearing',
           states: {
             hearing: { meta: labels.hearing, on: { 'mesos.heartbeatMissed': 'heartbeatMissed' } },

@@ -99,7 +99,7 @@ export class SimJobs {
   #request(request: JobRequest): void {
     const { daemons, daemonPlace, network } = this.#world;
     if (daemonPlace === null || network.isFrozen(daemonPlace)) return;
-    daemons.actorOf(daemonPlace)?.getSnapshot().children['jobs']?.send({ type: 'job.request', request });
+    daemons.actorOf(daemonPlace)?.getSnapshot().children.jobs?.send({ type: 'job.request', request });
   }
 
   /** Returns the share to an earlier state, which only the mark in the infra etcd reveals. */

@@ -1,5 +1,4 @@
 /** A simulated operator who follows the advice that `status` prints after a quorum loss, and never restarts a daemon. */
-import type { MemberStatus } from '../domain/etcd/leadership.ts';
 import { quorum } from '../domain/etcd/membership.ts';
 import { adviceFor, quorumLossOf } from '../domain/etcd/quorum-advice.ts';
 import { stopTasksOn, tasksOn } from './faults/hosts.ts';
@@ -13,8 +12,8 @@ export function followAdvice(world: SimWorld): void {
     world.clock.setTimeout(check, checkEveryMs);
     const state = world.daemons.actorOf(world.daemonPlace ?? '')?.getSnapshot();
     if (state?.hasTag('awaitingRecovery') !== true) return quiet;
-    const watch = state.children['leaderWatch']?.getSnapshot() as { context: { statuses: readonly MemberStatus[] } };
-    const { markGone } = adviceFor(quorumLossOf(state.context.reports, watch.context.statuses));
+    const statuses = state.children.leaderWatch?.getSnapshot().context.statuses ?? [];
+    const { markGone } = adviceFor(quorumLossOf(state.context.reports, statuses));
     // The advice applies only if the missing containers cannot come back, which the operator knows and the daemon does not.
     const voters = world.etcd.voters(world.name) ?? [];
     if (voters.length > 0 && voters.filter((voter) => world.etcd.runs(voter)).length >= quorum(voters.length)) return quiet;

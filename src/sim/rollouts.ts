@@ -1,5 +1,4 @@
 /** Starts simulated rollouts, and checks them against what really runs. */
-import type { AnyMachineSnapshot } from 'xstate';
 import { describeSpec, isSameSpec, type ContainerSpec } from '../domain/containers/container-spec.ts';
 import { isActive, settledSpec } from '../domain/changes/rollout.ts';
 import { initialSpec } from './daemons.ts';
@@ -22,8 +21,8 @@ export function secondCanary({ store }: SimWorld, taskId: string): string | null
 /** Describes why the last rollout has not converged; `null` once every container runs the resulting spec. */
 export function unfinishedRollout(world: SimWorld): string | null {
   const { rollout } = world.store;
-  const actor = world.daemons.actorOf(world.daemonPlace ?? '')?.getSnapshot().children['rollout'];
-  const isBusy = (actor?.getSnapshot() as AnyMachineSnapshot | undefined)?.hasTag('idle') === false;
+  const actor = world.daemons.actorOf(world.daemonPlace ?? '')?.getSnapshot().children.rollout;
+  const isBusy = actor?.getSnapshot().hasTag('idle') === false;
   if (isBusy || isActive(rollout)) return `a rollout is in progress (${rollout?.phase ?? 'not stored'})`;
   const spec = settledSpec(initialSpec, rollout);
   if (defectOf(spec.image) !== undefined) return `the rollout of ${spec.image} is complete`;

@@ -16,7 +16,7 @@ export const monitoring: Feature = (daemon) => {
   api.handle(getReadiness, async () => {
     const readiness = await probeGateway(settings);
     // The gateway sees only that Jupyter is unavailable, so report the lost quorum as the cause.
-    return !readiness.ready && daemon.status().state.includes('membership.quorumLost') ? unready('quorum_lost') : readiness;
+    return !readiness.ready && daemon.actor.getSnapshot().hasTag('quorumLost') ? unready('quorum_lost') : readiness;
   });
 
   const counters = startCounters(daemon);

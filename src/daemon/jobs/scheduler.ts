@@ -29,7 +29,7 @@ export class Scheduler {
   }
 
   get #actor(): JobsActor | undefined {
-    return this.#cluster.getSnapshot().children['jobs'] as JobsActor | undefined;
+    return this.#cluster.getSnapshot().children.jobs;
   }
 
   get context(): SnapshotFrom<typeof jobsMachine>['context'] | undefined {

@@ -1,30 +1,14 @@
 /** Feeds the cluster statechart's snapshots and events to a `FailoverTracker`. */
-import type { AnyActorRef, AnyMachineSnapshot } from 'xstate';
+import type { Actor, SnapshotFrom } from 'xstate';
 import { reportOfTask } from '../../domain/containers/container-reports.ts';
 import type { Failover, FailoverPhase, JupyterHost } from '../../domain/monitoring/failovers.ts';
-import { hostOf, type JupyterRoute } from '../../domain/jupyter/jupyter-route.ts';
-import type { RegentEvent } from '../../domain/events/catalog.ts';
-import type { NameTable } from '../../domain/containers/naming.ts';
-import type { ClusterSnapshot as Snapshot } from '../cluster-facts.ts';
+import { hostOf } from '../../domain/jupyter/jupyter-route.ts';
+import type { clusterMachine } from '../../machines/cluster.machine.ts';
+import type { ClusterSnapshot } from '../cluster-facts.ts';
 import { FailoverTracker, type LastSeen } from './tracker.ts';
 
-/** The parts of the stored state, of the cluster chart's snapshot and of its actor that this module reads. */
-interface StoredCluster {
-  readonly route: JupyterRoute;
-  readonly names: NameTable;
-  readonly intents: readonly { readonly taskId: string; readonly hostname: string }[];
-}
-
-interface ClusterSnapshot extends Snapshot {
-  readonly context: Snapshot['context'] & { readonly stored: StoredCluster };
-  hasTag(tag: 'serving' | 'jupyterUnresponsive'): boolean;
-}
-
-interface ClusterActor {
-  getSnapshot(): ClusterSnapshot;
-  subscribe(observer: { next: (snapshot: ClusterSnapshot) => void; error: () => void }): unknown;
-  on(type: 'decision', listener: (event: RegentEvent) => void): unknown;
-}
+type StoredCluster = ClusterSnapshot['context']['stored'];
+type GatewayActor = NonNullable<ClusterSnapshot['children']['gateway']>;
 
 interface Watch {
   readonly now: () => number;
@@ -35,14 +19,14 @@ interface Watch {
   readonly onFailover: (failover: Failover) => void;
 }
 
-export function watchFailovers(actor: ClusterActor, { now, refusingSinceMs, lastSeen, onFailover }: Watch): void {
+export function watchFailovers(actor: Actor<typeof clusterMachine>, { now, refusingSinceMs, lastSeen, onFailover }: Watch): void {
   const tracker = new FailoverTracker(lastSeen);
   const publish = (failover: Failover | null): void => (failover === null ? undefined : onFailover(failover));
   let loaded: StoredCluster | undefined;
-  let gateway: AnyActorRef | undefined;
+  let gateway: GatewayActor | undefined;
   let isServed = false;
   const notePhase = (snapshot: ClusterSnapshot, atMs: number): void => {
-    if (!isServed && gateway !== undefined) tracker.notePhase(phaseOf(snapshot, gateway.getSnapshot() as AnyMachineSnapshot), atMs);
+    if (!isServed && gateway !== undefined) tracker.notePhase(phaseOf(snapshot, gateway.getSnapshot()), atMs);
   };
   actor.on('decision', (event) => publish(tracker.noteEvent(event, now())));
   const next = (snapshot: ClusterSnapshot): void => {
@@ -53,9 +37,8 @@ export function watchFailovers(actor: ClusterActor, { now, refusingSinceMs, last
     const routed = exposed.container ?? '';
     // Gateways hold new requests as soon as another container leads. The route counts as open until those in flight have finished.
     isServed = healthy.includes(routed) && (leader?.taskId ?? routed) === routed && !snapshot.hasTag('jupyterUnresponsive');
-    const children = snapshot.children as { readonly gateway?: AnyActorRef };
-    if (gateway !== children.gateway) {
-      gateway = children.gateway;
+    if (gateway !== snapshot.children.gateway) {
+      gateway = snapshot.children.gateway;
       // The gateway chart does not report all of its steps to the cluster chart.
       gateway?.subscribe({ next: () => notePhase(actor.getSnapshot(), now()), error: () => undefined });
     }
@@ -68,9 +51,9 @@ export function watchFailovers(actor: ClusterActor, { now, refusingSinceMs, last
 }
 
 /** Returns the failover's current phase. Steps overlap, so time counts for the earliest one that is incomplete. */
-function phaseOf({ context: { leader, healthy } }: ClusterSnapshot, gateway: AnyMachineSnapshot): FailoverPhase {
+function phaseOf({ context: { leader, healthy } }: ClusterSnapshot, gateway: SnapshotFrom<GatewayActor>): FailoverPhase {
   if (gateway.hasTag('startingJupyter')) return 'jupyter';
-  const { route } = gateway.context as { readonly route: JupyterRoute };
+  const { route } = gateway.context;
   // The old leader stays in the context until a poll has failed. A new one is not listed as healthy until the next poll.
   if (leader === null || (leader.taskId === hostOf(route)?.container && !healthy.includes(leader.taskId))) return 'election';
   if (gateway.hasTag('writingRoute')) return 'route';

@@ -4,6 +4,7 @@ import { createEvent } from '../../domain/events/catalog.ts';
 import { isSameRoster } from '../../domain/jupyter/kernel-lease.ts';
 import { avoidedAgents } from '../../domain/mesos/launch-failures.ts';
 import { canLose, isMajorityDead, quorum } from '../../domain/etcd/membership.ts';
+import { releasedActor } from '../../domain/monitoring/released-names.ts';
 import { reasonOf } from '../slots.ts';
 import { containersActions } from './containers.actions.ts';
 import {
@@ -89,7 +90,8 @@ export const exitOnFailure = (actor: string, target = 'deposed') =>
     target,
     actions: {
       type: 'report',
-      params: ({ event }: { event: { error: unknown } }) => createEvent('daemon.actor_failed', { actor, reason: reasonOf(event.error) }),
+      params: ({ event }: { event: { error: unknown } }) =>
+        createEvent('daemon.actor_failed', { actor: releasedActor(actor), reason: reasonOf(event.error) }),
     },
   }) as const;
 

@@ -156,9 +156,18 @@ export type ClusterTag =
   | 'savingCommand'
   /** Mesos has accepted the subscription, and the framework id is stored. */
   | 'subscribed'
+  | 'membershipComplete'
+  | 'leaderElected'
   | 'transferringLeadership'
+  /** Every container is known to have the current hosts table. */
+  | 'hostnamesCurrent'
+  /** The route is open, and Jupyter responds to its probes. */
+  | 'jupyterServing'
   /** The route is open, but Jupyter misses its probes. */
   | 'jupyterUnresponsive'
+  | 'storageAvailable'
+  | 'storageUnavailable'
+  | 'quorumLost'
   /** The quorum is lost, and no operator's recovery is in progress. */
   | 'awaitingRecovery'
   | 'tearingDown'

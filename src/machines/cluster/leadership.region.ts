@@ -46,6 +46,6 @@ export const leadership = chart.createStateConfig({
         overloadGraceMs: [{ guard: 'hasLostQuorum', target: 'electing', actions: 'raiseQuorumLost' }, { target: 'electing' }],
       },
     },
-    settled: { meta: labels.settled, on: { 'leader.vanished': { target: 'electing', actions: 'forgetLeader' } } },
+    settled: { tags: 'leaderElected', meta: labels.settled, on: { 'leader.vanished': { target: 'electing', actions: 'forgetLeader' } } },
   },
 });

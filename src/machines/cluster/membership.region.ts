@@ -34,7 +34,12 @@ export const membership = chart.createStateConfig({
   },
   states: {
     forming: { meta: labels.forming, always: [bootstrapAgain, rebuild] },
-    whole: { meta: labels.whole, always: [bootstrapAgain, rebuild], on: { 'membership.changing': 'repairing' } },
+    whole: {
+      tags: 'membershipComplete',
+      meta: labels.whole,
+      always: [bootstrapAgain, rebuild],
+      on: { 'membership.changing': 'repairing' },
+    },
     repairing: {
       meta: labels.repairing,
       always: [bootstrapAgain, rebuild],
@@ -84,6 +89,7 @@ export const membership = chart.createStateConfig({
       },
     },
     quorumLost: {
+      tags: 'quorumLost',
       meta: labels.quorumLost,
       // Before the first election, there are no hostnames to clear, and the membership chart bootstraps again by itself.
       always: [bootstrapAgain, { guard: 'areAllInitialMembersDead', target: 'forming', actions: reportAllMembersLost }],

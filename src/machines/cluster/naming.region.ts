@@ -10,6 +10,7 @@ export const naming = chart.createStateConfig({
   initial: 'current',
   states: {
     current: {
+      tags: 'hostnamesCurrent',
       meta: labels.current,
       always: [
         { guard: 'hasNamesToAssign', target: 'current', reenter: true, actions: 'assignNames' },
@@ -25,6 +26,7 @@ export const naming = chart.createStateConfig({
       },
     },
     auditing: {
+      tags: 'hostnamesCurrent',
       meta: labels.current,
       description: 'Rewrites every hosts file to undo external changes. A pending update takes priority.',
       always: [

@@ -13,6 +13,7 @@ export const service = chart.createStateConfig({
   states: {
     withdrawn: { meta: labels.withdrawn },
     exposed: {
+      tags: 'jupyterServing',
       meta: labels.exposed,
       on: {
         'service.silent': {

@@ -42,6 +42,9 @@ export interface Survivors {
   readonly policy: OnQuorumLoss;
 }
 
+/** The child actors that code outside the statechart reads. Each has the id of its source. */
+type ChildId = 'evacuation' | 'gateway' | 'jobs' | 'leaderWatch' | 'load' | 'membership' | 'mesosSession' | 'rollout' | 'snapshots';
+
 /** The base setup, which types `cluster.assign` and `cluster.enqueueActions`. It defines the actions that take parameters. */
 export const cluster = setup({
   types: {
@@ -51,6 +54,7 @@ export const cluster = setup({
     emitted: {} as Reported,
     meta: {} as StateMeta,
     tags: {} as ClusterTag,
+    children: {} as { [Id in ChildId]: Id },
   },
   actors: {
     container: containerMachine,

@@ -16,8 +16,16 @@ export const storage = chart.createStateConfig({
   },
   states: {
     unknown: { meta: labels.storageUnknown },
-    available: { meta: labels.storageAvailable, on: { 'storage.changed': { guard: ({ event }) => event.available } } },
+    available: {
+      tags: 'storageAvailable',
+      meta: labels.storageAvailable,
+      on: { 'storage.changed': { guard: ({ event }) => event.available } },
+    },
     // Report an outage only once, although each probed container may give a different error.
-    unavailable: { meta: labels.storageUnavailable, on: { 'storage.changed': { guard: ({ event }) => !event.available } } },
+    unavailable: {
+      tags: 'storageUnavailable',
+      meta: labels.storageUnavailable,
+      on: { 'storage.changed': { guard: ({ event }) => !event.available } },
+    },
   },
 });

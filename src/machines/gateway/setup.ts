@@ -92,6 +92,7 @@ export const gateway = setup({
     context: {} as GatewayContext,
     events: {} as ClusterToGateway,
     meta: {} as StateMeta,
+    tags: {} as 'routeOpen' | 'writingRoute' | 'startingJupyter',
   },
   actors: {
     closeRoute: promiseSlot<JupyterRoute, { expected: JupyterRoute; drain: boolean }>('closeRoute'),

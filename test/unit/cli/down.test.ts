@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { describe, test } from 'node:test';
 import { tearDownFramework, type RunningDaemon } from '../../../src/targets/operations/tear-down.ts';
 import { isSubscribed } from '../../../src/domain/monitoring/status.ts';
-import { statePath } from '../../../src/inspector/cluster-facts.ts';
+import { releasedPath } from '../../../src/domain/monitoring/released-names.ts';
 import { clusterMachine } from '../../../src/machines/cluster.machine.ts';
 import { withLock } from '../../../src/util/lock.ts';
 
@@ -62,9 +62,7 @@ describe('the framework teardown', () => {
       readonly states: Readonly<Record<string, Node>>;
     }
     const all = (node: Node): readonly Node[] => [node, ...Object.values(node.states).flatMap(all)];
-    const told = all(clusterMachine.root as unknown as Node).map(({ path }) =>
-      statePath(path.reduceRight<unknown>((inner, key) => (inner === undefined ? key : { [key]: inner }), undefined)),
-    );
+    const told = all(clusterMachine.root as unknown as Node).map(({ path }) => releasedPath('cluster', path.join('.')));
     assert.equal(told.filter(isSubscribed).length, 1, told.join('\n'));
   });
 });

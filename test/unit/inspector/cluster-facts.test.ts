@@ -2,7 +2,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ContainerReport } from '../../../src/domain/containers/container-reports.ts';
 import { defaultCommands } from '../../../src/domain/changes/operator-commands.ts';
-import { createClusterFacts, statePath, type ClusterSnapshot } from '../../../src/inspector/cluster-facts.ts';
+import { createClusterFacts, type ClusterSnapshot } from '../../../src/inspector/cluster-facts.ts';
+import { clusterMachine } from '../../../src/machines/cluster.machine.ts';
+import { mesosSessionMachine } from '../../../src/machines/mesos-session.machine.ts';
 import { manualClock } from './parts.ts';
 
 const report = (slot: number, phase: ContainerReport['phase']): ContainerReport => ({
@@ -25,7 +27,11 @@ const status = (slot: number, raftIndex: string) => ({
   isLearner: false,
   raftIndex,
 });
-const child = (sessionId: string, value: unknown, context: object = {}) => ({ sessionId, getSnapshot: () => ({ value, context }) });
+const child = (sessionId: string, value: unknown, context: object = {}) => ({
+  sessionId,
+  getSnapshot: () => ({ value, context, getMeta: () => ({}) }),
+});
+const session = (value, context) => ({ sessionId: 'x:5', getSnapshot: () => mesosSessionMachine.resolveState({ value, context }) });
 const serving = {
   life: 'running',
   session: 'subscribed',
@@ -43,7 +49,7 @@ function snapshotOf(
   value: unknown = { serving },
 ): ClusterSnapshot {
   return {
-    value,
+    ...clusterMachine.resolveState({ value, context: {} }),
     context: {
       name: 'c',
       size: 3,
@@ -68,8 +74,7 @@ function snapshotOf(
       'container-1': child('x:2', { alive: { joiningEtcd: 'catchingUp' } }, { why: 'etcd was slow' }),
       'container-2': child('x:3', { alive: 'provisioning' }),
       leaderWatch: child('x:4', 'settled', { statuses: [status(0, '100'), status(1, '64')] }),
-      mesosSession: child(
-        'x:5',
+      mesosSession: session(
         { connected: 'subscribed' },
         { master: 'http://10.0.0.8:5050', masters: ['http://10.0.0.8:5050', 'http://10.0.0.7:5050'] },
       ),
@@ -115,7 +120,7 @@ test("the facts list each container's actor, hostname, etcd role, lag and last e
   assert.equal(containers['1']?.state, 'alive.joiningEtcd.catchingUp');
   assert.deepEqual(agents['agent-2'], { hostname: 'host-2' });
   assert.deepEqual(masters, {
-    state: 'connected.subscribed',
+    state: 'connected.subscribed.hearing',
     addresses: ['http://10.0.0.9:5050'],
     leading: 'http://10.0.0.8:5050',
     known: ['http://10.0.0.8:5050', 'http://10.0.0.7:5050'],
@@ -126,7 +131,7 @@ test("the facts list each container's actor, hostname, etcd role, lag and last e
 
 test('a master is reported as leading only once the subscription is established', () => {
   const leading = (state: unknown): string | null =>
-    make()(snapshotOf({}, { mesosSession: child('x:5', state, { master: 'http://10.0.0.8:5050' }) })).masters.leading;
+    make()(snapshotOf({}, { mesosSession: session(state, { master: 'http://10.0.0.8:5050' }) })).masters.leading;
   assert.deepEqual(
     [leading({ connected: { subscribed: 'hearing' } }), leading({ connected: { opening: 'subscribing' } }), leading('backingOff')],
     ['http://10.0.0.8:5050', null, null],
@@ -193,10 +198,6 @@ test('an agent that sent an offer is listed even if it runs no container', () =>
     hostname: 'host-9',
   });
   assert.deepEqual(facts(snapshotOf()).agents['agent-9'], { hostname: 'host-9' }, 'it stays known');
-});
-
-test('a state path includes every parallel region', () => {
-  assert.equal(statePath({ a: { b: 'c', d: {} }, e: 'f' }), 'a.b.c; a.d; e.f');
 });
 
 test('an agent that Mesos has lost is unreachable until its host makes an offer, under any id', () => {

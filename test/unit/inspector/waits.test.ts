@@ -3,15 +3,17 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { waitsOf } from '../../../src/inspector/waits.ts';
 
-const part = (meta: Readonly<Record<string, unknown>>, context: unknown = {}) => ({
+const part = (meta: Readonly<Record<string, unknown>>, context: unknown = { failure: {} }) => ({
   getSnapshot: () => ({ getMeta: () => meta, context }),
 });
 const words = (waitsFor: string) => ({ name: 'x', waitsFor, operator: `Look at ${waitsFor}.` });
+const idle = { getMeta: () => ({}), context: { size: 3 }, children: {} };
 const nameOf = (slot: number): string => `n-${slot}`;
 
 test("each wait is listed with its reason and the operator's next step, the Mesos subscription first", () => {
   const snapshot = {
     getMeta: () => ({}),
+    context: { size: 3 },
     children: {
       gateway: part({ 'gateway.failing.everywhere': words('a pause') }, { failure: { words: 'no module' } }),
       'container-0': part({ 'container.launching': words('Mesos') }, { why: '' }),
@@ -31,8 +33,8 @@ test("each wait is listed with its reason and the operator's next step, the Meso
 
 test('only the innermost waiting state is listed, and nothing if no state waits', () => {
   const inner = part({ 'gateway.ending': words('it to end'), 'gateway.ending.fencing': words('Mesos to end it') });
-  assert.deepEqual(waitsOf({ children: { gateway: inner } }, nameOf), [
+  assert.deepEqual(waitsOf({ ...idle, children: { gateway: inner } }, nameOf), [
     'the Jupyter route waits for Mesos to end it. Look at Mesos to end it.',
   ]);
-  assert.deepEqual(waitsOf({ getMeta: () => ({}), children: {} }, nameOf), []);
+  assert.deepEqual(waitsOf(idle, nameOf), []);
 });
