@@ -1,7 +1,7 @@
 /** Exports the statecharts as JSON for other tools, SVG diagrams, and an index. */
-import { readFileSync, readdirSync } from 'node:fs';
+import { globSync, readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
-import { join, resolve } from 'node:path';
+import { basename, join, resolve } from 'node:path';
 import type { AnyStateMachine } from 'xstate';
 import { layoutChart, type LayoutEngine } from '#inspector/chart/layout.ts';
 import { machineJson } from '#inspector/chart/machine-json.ts';
@@ -33,15 +33,13 @@ export async function renderStatecharts(): Promise<Map<string, string>> {
 
 /** Every machine in `src/machines`, by file. */
 export async function allMachines(): Promise<{ name: string; file: string; machine: AnyStateMachine }[]> {
-  const files = readdirSync(machinesFolder)
-    .filter((name) => name.endsWith('.machine.ts'))
-    .sort();
+  const files = globSync('*/*.machine.ts', { cwd: machinesFolder }).sort();
   return Promise.all(
     files.map(async (file) => {
       const module = (await import(join(machinesFolder, file))) as Readonly<Record<string, unknown>>;
       const machine = Object.values(module).find(isMachine);
       if (machine === undefined) throw new Error(`src/machines/${file} exports no machine`);
-      return { name: file.replace('.machine.ts', ''), file, machine };
+      return { name: basename(file, '.machine.ts'), file, machine };
     }),
   );
 }

@@ -8,7 +8,7 @@ import { createEvent } from '../domain/events/catalog.ts';
 import { isSameRoute, type OpenRoute } from '../domain/jupyter/jupyter-route.ts';
 import { settledLeader } from '../domain/etcd/leadership.ts';
 import type { ReachableNode } from '../domain/mesos/observations.ts';
-import { fencingDelayMs } from '../domain/jupyter/right-to-serve.ts';
+import { fencingDelayMs } from '../domain/jupyter/serving-lease.ts';
 import type { Ports } from '../ports/ports.ts';
 import { effect } from './effect.ts';
 import type { Pause } from './etcd.actors.ts';

@@ -10,7 +10,7 @@ import {
 } from '../domain/etcd/leadership.ts';
 import type { ListedMember } from '../domain/etcd/membership.ts';
 import type { ReachableNode } from '../domain/mesos/observations.ts';
-import type { ServingLease } from '../domain/jupyter/right-to-serve.ts';
+import type { ServingLease } from '../domain/jupyter/serving-lease.ts';
 import type { EtcdCluster } from '../ports/etcd-cluster.ts';
 import { effect } from './effect.ts';
 import type { EtcdOrigin } from './etcd-origin.ts';

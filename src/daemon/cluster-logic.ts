@@ -7,7 +7,7 @@ import { composeCluster } from '../composition.ts';
 import { electionTimes } from '../domain/etcd/election-times.ts';
 import { externalMesosMemoryMib } from '../domain/settings.ts';
 import type { EtcdRestore } from '../domain/etcd/snapshots.ts';
-import type { clusterMachine } from '../machines/cluster.machine.ts';
+import type { clusterMachine } from '../machines/cluster/cluster.machine.ts';
 import type { Adapters } from './adapters.ts';
 import type { Sightings } from './history/sightings.ts';
 import type { DaemonSettings } from './settings.ts';

@@ -15,7 +15,7 @@ import { createClusterFacts } from '../inspector/cluster-facts.ts';
 import type { ClusterFacts } from '../inspector/facts.ts';
 import { createGateways } from '../inspector/gateways.ts';
 import { isQuiet } from '../inspector/health.ts';
-import { eventSchemas } from '../machines/event-schemas.ts';
+import { eventSchemas } from '../machines/shared/event-schemas.ts';
 import { TlsFiles } from '../util/tls-files.ts';
 import type { Adapters } from './adapters.ts';
 import type { ClusterActor } from './cluster-logic.ts';

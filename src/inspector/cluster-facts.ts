@@ -8,7 +8,7 @@ import { nameAt, nameOf } from '../domain/containers/naming.ts';
 import type { StoredCommands } from '../domain/changes/operator-commands.ts';
 import type { PlacementOffer } from '../domain/mesos/placement.ts';
 import { releasedState } from '../domain/monitoring/released-names.ts';
-import type { clusterMachine } from '../machines/cluster.machine.ts';
+import type { clusterMachine } from '../machines/cluster/cluster.machine.ts';
 import type { Clock } from '#inspector/clock.ts';
 import { withDisplayNames } from './display-names.ts';
 import type { AgentFacts, ClusterFacts, ContainerFacts, EtcdFacts, GatewayFacts } from './facts.ts';

@@ -1,7 +1,7 @@
 /** Describes what the cluster's statechart and its children wait for, from the labels of their states. */
 import type { ActorRefFrom } from 'xstate';
 import type { StateWords } from '#inspector/state-words.ts';
-import type { containerMachine } from '../machines/container.machine.ts';
+import type { containerMachine } from '../machines/containers/container.machine.ts';
 import type { ClusterSnapshot } from './cluster-facts.ts';
 
 export type ContainerActor = ActorRefFrom<typeof containerMachine>;

@@ -60,7 +60,7 @@ export const protocols: readonly Protocol[] = [
   },
   {
     name: 'exposure',
-    source: 'how Regent routes to one Jupyter: src/domain/jupyter, src/machines/gateway.machine.ts',
+    source: 'how Regent routes to one Jupyter: src/domain/jupyter, src/machines/failover/failover.machine.ts',
     scenarios: anyGhost(routeScenarios),
     mutants: anyGhost(routeMutants),
     instances: [

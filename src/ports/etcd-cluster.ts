@@ -1,7 +1,7 @@
 import type { Leader, MemberStatus } from '../domain/etcd/leadership.ts';
 import type { ListedMember } from '../domain/etcd/membership.ts';
 import type { PeerView } from '../domain/etcd/survivors.ts';
-import type { ServingLease } from '../domain/jupyter/right-to-serve.ts';
+import type { ServingLease } from '../domain/jupyter/serving-lease.ts';
 
 /** The address of a container's etcd. */
 export interface EtcdEndpoint {

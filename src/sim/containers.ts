@@ -4,7 +4,7 @@ import { deposedError } from '../domain/fence.ts';
 import { isNewerVersion, type RosterVersion, type VersionedRoster } from '../domain/jupyter/kernel-lease.ts';
 import type { Kernel } from '../domain/jupyter/kernels.ts';
 import type { LeaseProof } from '../domain/jupyter/lease-proof.ts';
-import { servingLeasePollMs, servingLeaseMs, servesUntilMs } from '../domain/jupyter/right-to-serve.ts';
+import { servingLeasePollMs, servingLeaseMs, servesUntilMs } from '../domain/jupyter/serving-lease.ts';
 import type { Snapshot } from '../domain/etcd/snapshots.ts';
 import { isOtherTask } from '../domain/mesos/task-id.ts';
 import type { Node, NodeEvent, NodeShell } from '../ports/node-shell.ts';

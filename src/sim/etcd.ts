@@ -9,7 +9,7 @@ import { RegentError } from '../domain/errors.ts';
 import type { MemberStatus } from '../domain/etcd/leadership.ts';
 import { peerUrlOf, quorum, type ListedMember } from '../domain/etcd/membership.ts';
 import type { PeerView } from '../domain/etcd/survivors.ts';
-import type { ServingLease } from '../domain/jupyter/right-to-serve.ts';
+import type { ServingLease } from '../domain/jupyter/serving-lease.ts';
 import type { EtcdCluster, EtcdEndpoint } from '../ports/etcd-cluster.ts';
 import type { EtcdStart } from '../ports/node-shell.ts';
 import { clusterOf } from './place-names.ts';

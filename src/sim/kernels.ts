@@ -1,6 +1,6 @@
 /** Simulated kernels: the containers' supervisors and watchdogs, the serving Jupyter that places them, and their invariants. */
 import { isFenced, isNewerVersion, runsUntilMs, type RosterVersion, type VersionedRoster } from '../domain/jupyter/kernel-lease.ts';
-import { servingLeasePollMs } from '../domain/jupyter/right-to-serve.ts';
+import { servingLeasePollMs } from '../domain/jupyter/serving-lease.ts';
 import type { SimContainer } from './containers.ts';
 import { Random } from './random.ts';
 import { quiet } from './virtual-clock.ts';

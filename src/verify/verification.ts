@@ -2,7 +2,7 @@
 import { etcdWaits, parseEtcdWaits } from '../adapters/ssh/etcd-waits.ts';
 import type { Verification } from '../api/routes/diagnostics.ts';
 import { starvationMessage } from '../domain/etcd/starvation.ts';
-import { limits } from '../machines/limits.ts';
+import { limits } from '../machines/shared/limits.ts';
 import { execIn, quickProbe, takeSnapshot, type ClusterView, type ObservedContainer } from './cluster-view.ts';
 import { checkConditions, type ConditionResult } from './conditions.ts';
 import type { Probes } from './probes.ts';

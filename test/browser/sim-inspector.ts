@@ -11,7 +11,7 @@ import { createFeed, type Feed } from '#inspector/feed.ts';
 import { createRedactor } from '#inspector/plain.ts';
 import { startInspector, type InspectorServer } from '#inspector/server.ts';
 import { createXStateSource, type XStateSource } from '#inspector/xstate-source.ts';
-import { eventSchemas } from '../../src/machines/event-schemas.ts';
+import { eventSchemas } from '../../src/machines/shared/event-schemas.ts';
 import type { ClusterActor } from '../../src/sim/daemons.ts';
 import { SimWorld } from '../../src/sim/world.ts';
 

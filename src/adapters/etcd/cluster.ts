@@ -3,7 +3,7 @@ import type { Etcd3 } from 'etcd3';
 import { RegentError } from '../../domain/errors.ts';
 import type { MemberStatus } from '../../domain/etcd/leadership.ts';
 import { clientUrlOf, type ListedMember } from '../../domain/etcd/membership.ts';
-import { servingLeaseKey } from '../../domain/jupyter/right-to-serve.ts';
+import { servingLeaseKey } from '../../domain/jupyter/serving-lease.ts';
 import { unstretched } from '../../domain/monitoring/host-load.ts';
 import type { EtcdCluster, EtcdEndpoint } from '../../ports/etcd-cluster.ts';
 import type { EtcdAuthority } from './authority.ts';

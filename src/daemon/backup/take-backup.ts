@@ -16,7 +16,7 @@ import { createEvent } from '../../domain/events/catalog.ts';
 import { fence } from '../../domain/fence.ts';
 import { changedAtRunTime } from '../../domain/settings/origins.ts';
 import { isActiveFollower } from '../../domain/monitoring/status.ts';
-import type { ContainerContext } from '../../machines/container/context.ts';
+import type { ContainerContext } from '../../machines/containers/container.context.ts';
 import type { DaemonContext } from '../context.ts';
 import { failoversSecret } from '../history/store.ts';
 import { historySecret } from './history.ts';

@@ -14,7 +14,7 @@ import { nameAt } from '../../domain/containers/naming.ts';
 import { isActive, isAdvancing, settledSpec } from '../../domain/changes/rollout.ts';
 import { readSettings, settingSpecs, type Settings } from '../../domain/settings.ts';
 import { rolloutView, type ClusterContext, type ClusterEvent } from '../../machines/cluster/context.ts';
-import { limits } from '../../machines/limits.ts';
+import { limits } from '../../machines/shared/limits.ts';
 import { onSnapshot, type ClusterActor, type ClusterSnapshot as Snapshot } from '../cluster-logic.ts';
 import type { DaemonContext, Feature } from '../context.ts';
 import { egressInEffect } from '../settings.ts';

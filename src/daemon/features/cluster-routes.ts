@@ -4,7 +4,7 @@ import { describeApi } from '../../api/openapi.ts';
 import { RegentError, UsageError } from '../../domain/errors.ts';
 import { parseOperatorCommand, type OperatorCommand } from '../../domain/changes/operator-commands.ts';
 import type { ClusterTag } from '../../machines/cluster/context.ts';
-import { limits } from '../../machines/limits.ts';
+import { limits } from '../../machines/shared/limits.ts';
 import type { Feature } from '../context.ts';
 
 /** These commands must survive a failover, so they are confirmed only once they are stored. */

@@ -4,7 +4,7 @@ import { RegentError } from '../../domain/errors.ts';
 import { findContainer } from '../../domain/containers/find-container.ts';
 import type { ClusterEvent } from '../../machines/cluster/context.ts';
 import { switchoverObstacle } from '../../machines/cluster/switchover.ts';
-import { limits } from '../../machines/limits.ts';
+import { limits } from '../../machines/shared/limits.ts';
 import type { ClusterSnapshot } from '../cluster-logic.ts';
 import type { Feature } from '../context.ts';
 

@@ -4,7 +4,7 @@ import { waitFor, type ActorRefFrom, type SnapshotFrom } from 'xstate';
 import { RegentError } from '../../domain/errors.ts';
 import type { Ledger } from '../../domain/jobs/ledger.ts';
 import type { JobCommand, JobRequest } from '../../domain/jobs/requests.ts';
-import type { jobsMachine } from '../../machines/jobs.machine.ts';
+import type { jobsMachine } from '../../machines/jobs/jobs.machine.ts';
 import type { Node } from '../../ports/node-shell.ts';
 import type { ClusterActor } from '../cluster-logic.ts';
 

@@ -18,7 +18,7 @@ import {
   type Outbox,
 } from '../../domain/notifications/outbox.ts';
 import { letterOf, type Letter, type Sender } from '../../domain/notifications/render.ts';
-import { notificationsMachine } from '../../machines/notifications.machine.ts';
+import { notificationsMachine } from '../../machines/monitoring/notifications.machine.ts';
 import type { IncidentStore } from '../../ports/incident-store.ts';
 import { sharedResult } from '../../util/shared-result.ts';
 import { createReportMailer, type MailedJobs } from './report-mailer.ts';

@@ -5,7 +5,7 @@
 import type { ContainerReport } from '../containers/container-reports.ts';
 import type { KernelPlacement } from './kernels.ts';
 import type { ReachableNode } from '../mesos/observations.ts';
-import { servingLeaseMs } from './right-to-serve.ts';
+import { servingLeaseMs } from './serving-lease.ts';
 
 export interface KernelHost extends ReachableNode {
   /** Whether new kernels may start here. */

@@ -1,6 +1,6 @@
 /** A Jupyter's statement that its container holds the serving lease. `lease/proof.py` is the container's side. */
 import { parseObject, type JupyterRoute } from './jupyter-route.ts';
-import { servingLeaseMs } from './right-to-serve.ts';
+import { servingLeaseMs } from './serving-lease.ts';
 
 export const leaseProofPath = '/.regent/lease';
 /** A proof that took longer than this would expire about when it arrives. */

@@ -3,7 +3,7 @@ import type { Actor, SnapshotFrom } from 'xstate';
 import { reportOfTask } from '../../domain/containers/container-reports.ts';
 import type { Failover, FailoverPhase, JupyterHost } from '../../domain/monitoring/failovers.ts';
 import { hostOf } from '../../domain/jupyter/jupyter-route.ts';
-import type { clusterMachine } from '../../machines/cluster.machine.ts';
+import type { clusterMachine } from '../../machines/cluster/cluster.machine.ts';
 import type { ClusterSnapshot } from '../cluster-facts.ts';
 import { FailoverTracker, type LastSeen } from './tracker.ts';
 

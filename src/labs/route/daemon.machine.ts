@@ -6,8 +6,8 @@ import { enqueueActions, initialTransition, setup, transition, type AnyMachineSn
 import type { JupyterRoute } from '../../domain/jupyter/jupyter-route.ts';
 import { closing, jupyterPort, opening } from '../../domain/jupyter/jupyter-route.ts';
 import type { ReachableNode } from '../../domain/mesos/observations.ts';
-import { gatewayMachine } from '../../machines/gateway.machine.ts';
-import { routeActorIds, type GatewayContext as CoreContext } from '../../machines/gateway/setup.ts';
+import { gatewayMachine } from '../../machines/failover/failover.machine.ts';
+import { routeActorIds, type GatewayContext as CoreContext } from '../../machines/failover/setup.ts';
 import { runningTimers } from '../engine/world.ts';
 import { containersId } from './containers.machine.ts';
 import { speech, type RouteMessage, type MessageOf, type Outcome } from './messages.ts';

@@ -1,6 +1,6 @@
 /** Avoids agents on which launches fail, for a limited time. */
 import { not } from 'xstate';
-import { clusterLabels as labels } from '../labels.ts';
+import { clusterLabels as labels } from '../shared/labels.ts';
 import { chart } from './chart.ts';
 
 export const agents = chart.createStateConfig({

@@ -5,7 +5,7 @@ import { isSameRoster } from '../../domain/jupyter/kernel-lease.ts';
 import { avoidedAgents } from '../../domain/mesos/launch-failures.ts';
 import { canLose, isMajorityDead, quorum } from '../../domain/etcd/membership.ts';
 import { releasedActor } from '../../domain/monitoring/released-names.ts';
-import { reasonOf } from '../slots.ts';
+import { reasonOf } from '../shared/slots.ts';
 import { containersActions } from './containers.actions.ts';
 import {
   containerOf,

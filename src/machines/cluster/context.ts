@@ -23,7 +23,7 @@ import type { ContainerSpec } from '../../domain/containers/container-spec.ts';
 import { launchSpec, type Rollout, type RolloutView } from '../../domain/changes/rollout.ts';
 import type { Snapshot } from '../../domain/etcd/snapshots.ts';
 import type { StoredCluster } from '../../ports/cluster-store.ts';
-import type { ContainerInput } from '../container/context.ts';
+import type { ContainerInput } from '../containers/container.context.ts';
 import type {
   ContainerToCluster,
   EvacuationToCluster,
@@ -36,8 +36,8 @@ import type {
   SnapshotsToCluster,
   StorageToCluster,
   WatchToCluster,
-} from '../events.ts';
-import { required, type EventOf } from '../params.ts';
+} from '../shared/events.ts';
+import { required, type EventOf } from '../shared/params.ts';
 
 export interface ClusterInput {
   readonly name: string;

@@ -2,8 +2,8 @@
 import { etcdEndpoints, isProvisioned, reportOfTask } from '../../domain/containers/container-reports.ts';
 import { createEvent } from '../../domain/events/catalog.ts';
 import { isMemberOf } from '../../domain/etcd/membership.ts';
-import type { ClusterToContainer } from '../events.ts';
-import { reported } from '../report.ts';
+import type { ClusterToContainer } from '../shared/events.ts';
+import { reported } from '../shared/report.ts';
 import { containerId, containerOf, votersOf, type ClusterContext, type On } from './context.ts';
 import { assignWith, cluster, enqueueWith } from './setup.ts';
 

@@ -1,8 +1,8 @@
 /** Tracks the etcd leader, and detects a lost quorum. */
 import { not } from 'xstate';
 import { createEvent } from '../../domain/events/catalog.ts';
-import { clusterLabels as labels } from '../labels.ts';
-import { withEvent } from '../params.ts';
+import { clusterLabels as labels } from '../shared/labels.ts';
+import { withEvent } from '../shared/params.ts';
 import { chart, leadershipActions } from './chart.ts';
 
 /**

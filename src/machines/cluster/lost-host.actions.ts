@@ -4,7 +4,7 @@
  */
 import { reportOfTask, stillHealthy, type ContainerReport } from '../../domain/containers/container-reports.ts';
 import { canLose } from '../../domain/etcd/membership.ts';
-import { limits } from '../limits.ts';
+import { limits } from '../shared/limits.ts';
 import { containerId, type ClusterContext, type On } from './context.ts';
 import { graceMs } from './overload.actions.ts';
 import { cluster, enqueueWith } from './setup.ts';

@@ -5,9 +5,9 @@ import { penaltyOf } from '../../domain/mesos/launch-failures.ts';
 import { fits, type PlacementOffer } from '../../domain/mesos/placement.ts';
 import { isActive, replacementOrder } from '../../domain/changes/rollout.ts';
 import { hasSharedAgent, nextMove, type Move } from '../../domain/mesos/spreading.ts';
-import { limits } from '../limits.ts';
-import { required } from '../params.ts';
-import { reported } from '../report.ts';
+import { limits } from '../shared/limits.ts';
+import { required } from '../shared/params.ts';
+import { reported } from '../shared/report.ts';
 import {
   containerOf,
   isAgentSuspect,

@@ -2,10 +2,10 @@
 import { and, assertEvent, assign, cancel, not, raise } from 'xstate';
 import { createEvent } from '../../domain/events/catalog.ts';
 import { drain, undrain, withKernelWait } from '../../domain/changes/operator-commands.ts';
-import { retryState } from '../delays.ts';
-import { required, withEvent } from '../params.ts';
-import { reportError, reportTimeout, reportWriteError } from '../report.ts';
-import { clusterLabels as labels } from '../labels.ts';
+import { retryState } from '../shared/delays.ts';
+import { required, withEvent } from '../shared/params.ts';
+import { reportError, reportTimeout, reportWriteError } from '../shared/report.ts';
+import { clusterLabels as labels } from '../shared/labels.ts';
 import { chart, exitOnFailure } from './chart.ts';
 import { memberNode, wantedSize } from './context.ts';
 import { kernelWaitMs, leavingStep, unfitToLead } from './maintenance.actions.ts';

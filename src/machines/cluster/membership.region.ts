@@ -4,9 +4,9 @@ import { etcdEndpoints, possibleMembers } from '../../domain/containers/containe
 import { createEvent } from '../../domain/events/catalog.ts';
 import { type RecoveryResult } from '../../domain/etcd/membership.ts';
 import { emptyNames } from '../../domain/containers/naming.ts';
-import { retryState } from '../delays.ts';
-import { reportError, reportTimeout, reportWriteError, reportWriteTimeout } from '../report.ts';
-import { clusterLabels as labels } from '../labels.ts';
+import { retryState } from '../shared/delays.ts';
+import { reportError, reportTimeout, reportWriteError, reportWriteTimeout } from '../shared/report.ts';
+import { clusterLabels as labels } from '../shared/labels.ts';
 import { chart, leadershipActions } from './chart.ts';
 import { votersOf, type ClusterContext } from './context.ts';
 import { type Survivors } from './setup.ts';

@@ -1,6 +1,6 @@
 /** A timeout is weak evidence while the daemon or the container waits for the CPU or the disk. */
 import { reportOfTask } from '../../domain/containers/container-reports.ts';
-import { limits } from '../limits.ts';
+import { limits } from '../shared/limits.ts';
 import { containerId, type ClusterContext, type On } from './context.ts';
 import { assignWith, enqueueWith } from './setup.ts';
 

@@ -1,8 +1,8 @@
 /** While paused, the daemon only keeps its lease and renews certificates. */
 import { createEvent } from '../../domain/events/catalog.ts';
-import { retryState } from '../delays.ts';
-import { reportWriteError } from '../report.ts';
-import { clusterLabels as labels } from '../labels.ts';
+import { retryState } from '../shared/delays.ts';
+import { reportWriteError } from '../shared/report.ts';
+import { clusterLabels as labels } from '../shared/labels.ts';
 import { chart, exitOnFailure } from './chart.ts';
 import type { ClusterTag } from './context.ts';
 

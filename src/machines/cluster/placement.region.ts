@@ -1,6 +1,6 @@
 /** Requests offers while a container needs one. */
 import { and, not, or } from 'xstate';
-import { clusterLabels as labels } from '../labels.ts';
+import { clusterLabels as labels } from '../shared/labels.ts';
 import { chart } from './chart.ts';
 
 export const placement = chart.createStateConfig({

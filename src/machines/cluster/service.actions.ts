@@ -1,6 +1,6 @@
 /** Actions for hostnames and the route. The leader is named NAME-0, and the route points to its Jupyter. */
 import { nameChanges } from '../../domain/containers/name-changes.ts';
-import { reported } from '../report.ts';
+import { reported } from '../shared/report.ts';
 import { desiredNames, type On } from './context.ts';
 import { assignWith, cluster, enqueueWith } from './setup.ts';
 

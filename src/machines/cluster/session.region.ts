@@ -1,10 +1,10 @@
 /** The subscription to Mesos. The framework id is stored before anything is launched under it. */
 import { assign, stateIn } from 'xstate';
 import { createEvent } from '../../domain/events/catalog.ts';
-import { retryState } from '../delays.ts';
-import { required, withEvent } from '../params.ts';
-import { reportWriteError, reportWriteTimeout } from '../report.ts';
-import { clusterLabels as labels } from '../labels.ts';
+import { retryState } from '../shared/delays.ts';
+import { required, withEvent } from '../shared/params.ts';
+import { reportWriteError, reportWriteTimeout } from '../shared/report.ts';
+import { clusterLabels as labels } from '../shared/labels.ts';
 import { chart } from './chart.ts';
 
 const dropAllOffers = { type: 'dropOffers', params: 'all' } as const;

@@ -1,6 +1,6 @@
 /** Whether the shared storage is available. */
 import { createEvent } from '../../domain/events/catalog.ts';
-import { clusterLabels as labels } from '../labels.ts';
+import { clusterLabels as labels } from '../shared/labels.ts';
 import { chart, leadershipActions } from './chart.ts';
 
 export const storage = chart.createStateConfig({

@@ -1,8 +1,8 @@
 /** Removes the framework and its stored state. */
 import { createEvent } from '../../domain/events/catalog.ts';
-import { retryState } from '../delays.ts';
-import { reportError } from '../report.ts';
-import { clusterLabels as labels } from '../labels.ts';
+import { retryState } from '../shared/delays.ts';
+import { reportError } from '../shared/report.ts';
+import { clusterLabels as labels } from '../shared/labels.ts';
 import { chart } from './chart.ts';
 
 export const tearingDown = chart.createStateConfig({

@@ -1,7 +1,7 @@
 /** Asks the daemon to rebalance containers that share an agent, and waits until it has finished. */
 import type { ApiClient } from '../../api/client.ts';
 import { isOperational, type ClusterStatus } from '../../domain/monitoring/status.ts';
-import { limits } from '../../machines/limits.ts';
+import { limits } from '../../machines/shared/limits.ts';
 import type { KernelWaitRequest, Until } from './kernel-wait.ts';
 
 /** Name of each container's agent, by task id. */

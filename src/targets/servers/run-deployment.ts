@@ -2,7 +2,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { createActor, fromPromise, toPromise, type PromiseActorLogic } from 'xstate';
 import { RegentError } from '../../domain/errors.ts';
-import { deploymentMachine, type Outline, type Position } from '../../machines/deployment.machine.ts';
+import { deploymentMachine, type Outline, type Position } from '../../machines/changes/deployment.machine.ts';
 import { lockFleet } from './plan/fleet.ts';
 import type { Plan } from './plan/plan.ts';
 import { awaitOthers, finishPass, restartHost, startPass } from './steps/pass.ts';

@@ -12,7 +12,7 @@ import { openEtcdAuthority } from '../../../src/adapters/etcd/authority.ts';
 import { openAuthority } from '../../../src/adapters/ssh/authority.ts';
 import { createNodeShell } from '../../../src/adapters/ssh/node-shell.ts';
 import { initialCluster } from '../../../src/domain/etcd/membership.ts';
-import { servingLeaseKey } from '../../../src/domain/jupyter/right-to-serve.ts';
+import { servingLeaseKey } from '../../../src/domain/jupyter/serving-lease.ts';
 import type { EtcdStart, NodeEvent, NodeShell } from '../../../src/ports/node-shell.ts';
 import { SimContainers } from '../../../src/sim/containers.ts';
 import { SimEtcd } from '../../../src/sim/etcd.ts';

@@ -88,8 +88,8 @@ export function testsOf(file: string): readonly string[] {
     ...new Set([
       ...(module === '' ? [] : named(unitFolders[module] ?? '', path.slice(module.length + 1))),
       ...(mapped[longestPrefix(mapped)] ?? []).map((name) => `test/${name}.test.ts`),
-      // The model of a large statechart takes minutes. A statechart's parts are in a folder of its name.
-      ...(path.startsWith('machines/') ? named('model/statecharts', path.split('/')[1] ?? '') : []),
+      // The model of a large statechart takes minutes. A statechart's parts start with its name, or share its folder's.
+      ...(path.startsWith('machines/') ? named('model/statecharts', `{${path.split(/[/.]/).slice(1, 3).join()}}`) : []),
     ]),
   ];
 }

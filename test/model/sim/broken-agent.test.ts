@@ -1,7 +1,7 @@
 /** An agent on which every launch fails has the fewest containers, so placement would keep choosing it unless it is avoided. */
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { limits } from '../../../src/machines/limits.ts';
+import { limits } from '../../../src/machines/shared/limits.ts';
 import { SimWorld } from '../../../src/sim/world.ts';
 
 const onAgent = (world: SimWorld, agentId: string): readonly string[] =>

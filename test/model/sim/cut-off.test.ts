@@ -1,7 +1,7 @@
 /** Partial partitions: a container is alive and reachable from some components, but the cluster is degraded. */
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { limits } from '../../../src/machines/limits.ts';
+import { limits } from '../../../src/machines/shared/limits.ts';
 import { SimWorld } from '../../../src/sim/world.ts';
 
 async function healthyWorld(

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { LiveWorld } from '../../../src/demo/live-world.ts';
 import { clusterIn } from '../../../src/inspector/facts.ts';
 import { headlineOf, type Headline } from '../../../src/inspector/web/headline.ts';
-import { limits } from '../../../src/machines/limits.ts';
+import { limits } from '../../../src/machines/shared/limits.ts';
 import { faults } from '../../../src/sim/faults.ts';
 
 /** Minimum time for which headline and client are compared after a fault. The comparison continues until the cluster is healthy. */

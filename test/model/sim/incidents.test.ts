@@ -6,7 +6,7 @@ import type { FeedEvent } from '#inspector/feed-format.ts';
 import { storyOf } from '#inspector/web/model/story-lines.ts';
 import { Store } from '#inspector/web/model/store.ts';
 import { incidentLimits, incidentOf } from '../../../src/domain/monitoring/incidents.ts';
-import { fencingDelayMs } from '../../../src/domain/jupyter/right-to-serve.ts';
+import { fencingDelayMs } from '../../../src/domain/jupyter/serving-lease.ts';
 import { clusterIn } from '../../../src/inspector/facts.ts';
 import { clusterAt } from '../../../src/inspector/web/cluster-at.ts';
 import { IncidentArchive } from '../../../src/daemon/incidents/archive.ts';

@@ -4,7 +4,7 @@
  */
 import { createActor, createMachine, sendTo, type AnyActorRef } from 'xstate';
 import { defineJobActors } from '../../../src/actors/job.actors.ts';
-import { jobsMachine } from '../../../src/machines/jobs.machine.ts';
+import { jobsMachine } from '../../../src/machines/jobs/jobs.machine.ts';
 import { SimJobs } from '../../../src/sim/jobs.ts';
 import { Network } from '../../../src/sim/network.ts';
 import { Random } from '../../../src/sim/random.ts';

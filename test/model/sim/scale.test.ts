@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { defaultCommands } from '../../../src/domain/changes/operator-commands.ts';
-import { limits } from '../../../src/machines/limits.ts';
+import { limits } from '../../../src/machines/shared/limits.ts';
 import { SimWorld } from '../../../src/sim/world.ts';
 
 const logOf = (world: SimWorld): string => world.story.map(({ atMs, source, sentence }) => `${atMs} ${source}: ${sentence}`).join('\n');

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { composeCluster } from '../../../src/composition.ts';
 import type { LoadCounters } from '../../../src/domain/monitoring/host-load.ts';
-import { limits } from '../../../src/machines/limits.ts';
+import { limits } from '../../../src/machines/shared/limits.ts';
 import { loseHost } from '../../../src/sim/faults/hosts.ts';
 import { Random } from '../../../src/sim/random.ts';
 import { startRollout } from '../../../src/sim/rollouts.ts';

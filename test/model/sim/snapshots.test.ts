@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { OnQuorumLoss } from '../../../src/domain/etcd/quorum-recovery.ts';
-import { limits } from '../../../src/machines/limits.ts';
+import { limits } from '../../../src/machines/shared/limits.ts';
 import { SimWorld } from '../../../src/sim/world.ts';
 
 /** Time for a healthy cluster to list the snapshots and to take one. */

@@ -1,7 +1,7 @@
 /** The model of the statechart that renews certificates during a pause. */
 import assert from 'node:assert/strict';
 import { certificateLifetimeMs } from '../../../src/adapters/ssh/authority.ts';
-import { certificatesMachine } from '../../../src/machines/certificates.machine.ts';
+import { certificatesMachine } from '../../../src/machines/containers/certificates.machine.ts';
 import { describeStatechart } from './statechart.ts';
 
 describeStatechart(certificatesMachine, {

@@ -4,10 +4,10 @@ import { mock } from 'node:test';
 import type { AnyEventObject } from 'xstate';
 import { createEvent } from '../../../src/domain/events/catalog.ts';
 import type { LaunchIntent } from '../../../src/ports/cluster-store.ts';
-import { containerMachine } from '../../../src/machines/container.machine.ts';
-import type { ContainerInput } from '../../../src/machines/container/context.ts';
+import { containerMachine } from '../../../src/machines/containers/container.machine.ts';
+import type { ContainerInput } from '../../../src/machines/containers/container.context.ts';
 import type { ContainerReport } from '../../../src/domain/containers/container-reports.ts';
-import { limits } from '../../../src/machines/limits.ts';
+import { limits } from '../../../src/machines/shared/limits.ts';
 import type { Effect, Judge, Step } from '#model-tests';
 import { describeStatechart, fewTimings } from './statechart.ts';
 

@@ -1,6 +1,6 @@
 /** The model of the statechart that deploys to servers. */
 import assert from 'node:assert/strict';
-import { deploymentMachine } from '../../../src/machines/deployment.machine.ts';
+import { deploymentMachine } from '../../../src/machines/changes/deployment.machine.ts';
 import { describeStatechart } from './statechart.ts';
 
 const plainSteps = [

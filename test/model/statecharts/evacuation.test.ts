@@ -1,8 +1,8 @@
 /** The model of the evacuation statechart. */
 import assert from 'node:assert/strict';
 import type { Kernel, SavedKernels } from '../../../src/domain/jupyter/kernels.ts';
-import { evacuationMachine } from '../../../src/machines/evacuation.machine.ts';
-import { limits } from '../../../src/machines/limits.ts';
+import { evacuationMachine } from '../../../src/machines/kernels/evacuation.machine.ts';
+import { limits } from '../../../src/machines/shared/limits.ts';
 import { describeStatechart, fieldsOf } from './statechart.ts';
 
 const idle: Kernel = { id: 'k', notebook: 'work.ipynb', busy: false };

@@ -1,8 +1,8 @@
 /** The model of the incident recorder's statechart. */
 import assert from 'node:assert/strict';
 import type { Step } from '#model-tests';
-import { incidentsMachine } from '../../../src/machines/incidents.machine.ts';
-import { limits } from '../../../src/machines/limits.ts';
+import { incidentsMachine } from '../../../src/machines/monitoring/incidents.machine.ts';
+import { limits } from '../../../src/machines/shared/limits.ts';
 import { describeStatechart } from './statechart.ts';
 
 const emitted = (step: Step, type: string) => step.told.find((event) => event.type === type);

@@ -3,8 +3,8 @@ import assert from 'node:assert/strict';
 import type { Decision, Observation } from '../../../src/domain/jobs/decide.ts';
 import { jobDefaults } from '../../../src/domain/jobs/job.ts';
 import { Ledger } from '../../../src/domain/jobs/ledger.ts';
-import { jobsMachine } from '../../../src/machines/jobs.machine.ts';
-import { limits } from '../../../src/machines/limits.ts';
+import { jobsMachine } from '../../../src/machines/jobs/jobs.machine.ts';
+import { limits } from '../../../src/machines/shared/limits.ts';
 import { describeStatechart, eventsOf } from './statechart.ts';
 
 const node = { taskId: 'a', address: '10.0.0.1' };

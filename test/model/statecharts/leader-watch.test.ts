@@ -1,8 +1,8 @@
 /** The model of the leader watch. */
 import assert from 'node:assert/strict';
 import { settledLeader, type Leader, type MemberStatus } from '../../../src/domain/etcd/leadership.ts';
-import { leaderWatchMachine, type Election, type StatusPoll } from '../../../src/machines/leader-watch.machine.ts';
-import { limits } from '../../../src/machines/limits.ts';
+import { leaderWatchMachine, type Election, type StatusPoll } from '../../../src/machines/etcd/leader-watch.machine.ts';
+import { limits } from '../../../src/machines/shared/limits.ts';
 import { describeStatechart, fewTimings } from './statechart.ts';
 
 const nodes = ['a', 'b', 'c'].map((taskId, k) => ({ taskId, address: `10.0.0.${k + 1}` }));

@@ -1,7 +1,7 @@
 /** The model of the load statechart. */
 import assert from 'node:assert/strict';
-import { limits } from '../../../src/machines/limits.ts';
-import { loadMachine } from '../../../src/machines/load.machine.ts';
+import { limits } from '../../../src/machines/shared/limits.ts';
+import { loadMachine } from '../../../src/machines/monitoring/load.machine.ts';
 import { describeStatechart, fieldsOf } from './statechart.ts';
 
 describeStatechart(loadMachine, {

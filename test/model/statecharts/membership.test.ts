@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { eventKey } from '../../../src/domain/events/catalog.ts';
 import { nextMembershipStep, peerUrlOf, type ListedMember, type MembershipStep, type WantedMember } from '../../../src/domain/etcd/membership.ts';
-import { limits } from '../../../src/machines/limits.ts';
-import { membershipMachine } from '../../../src/machines/membership.machine.ts';
+import { limits } from '../../../src/machines/shared/limits.ts';
+import { membershipMachine } from '../../../src/machines/etcd/membership.machine.ts';
 import { describeStatechart, eventsOf } from './statechart.ts';
 
 const addresses: Readonly<Record<string, string>> = { a: '10.0.0.1', b: '10.0.0.2', c: '10.0.0.3', d: '10.0.0.4' };

@@ -1,7 +1,7 @@
 /** The model of the subscription to the Mesos master. */
 import assert from 'node:assert/strict';
-import { limits } from '../../../src/machines/limits.ts';
-import { mesosSessionMachine } from '../../../src/machines/mesos-session.machine.ts';
+import { limits } from '../../../src/machines/shared/limits.ts';
+import { mesosSessionMachine } from '../../../src/machines/mesos/mesos-session.machine.ts';
 import { describeStatechart } from './statechart.ts';
 
 const offer = { offerId: 'O1', agentId: 'A1', hostname: 'agent1', cpusMillis: 1_000, memMillis: 1_000, attributes: {} };

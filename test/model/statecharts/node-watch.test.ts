@@ -1,7 +1,7 @@
 /** The model of the node watch, which monitors one running container. */
 import assert from 'node:assert/strict';
-import { limits } from '../../../src/machines/limits.ts';
-import { nodeWatchMachine } from '../../../src/machines/node-watch.machine.ts';
+import { limits } from '../../../src/machines/shared/limits.ts';
+import { nodeWatchMachine } from '../../../src/machines/containers/node-watch.machine.ts';
 import type { NodeCheckResult } from '../../../src/ports/node-shell.ts';
 import { describeStatechart } from './statechart.ts';
 

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import type { Run } from '#model-tests';
 import { hostFinding } from '../../../src/domain/notifications/findings.ts';
 import { emptyOutbox, type Attempt, type Delivery, type Outbox } from '../../../src/domain/notifications/outbox.ts';
-import { notificationsMachine } from '../../../src/machines/notifications.machine.ts';
+import { notificationsMachine } from '../../../src/machines/monitoring/notifications.machine.ts';
 import { describeStatechart } from './statechart.ts';
 
 const destinations = ['a', 'b'];

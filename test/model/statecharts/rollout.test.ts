@@ -3,9 +3,9 @@ import assert from 'node:assert/strict';
 import type { Step } from '#model-tests';
 import type { ContainerSpec } from '../../../src/domain/containers/container-spec.ts';
 import type { Rollout, RolloutView } from '../../../src/domain/changes/rollout.ts';
-import { limits } from '../../../src/machines/limits.ts';
-import { rolloutMachine } from '../../../src/machines/rollout.machine.ts';
-import type { RolloutContext } from '../../../src/machines/rollout/setup.ts';
+import { limits } from '../../../src/machines/shared/limits.ts';
+import { rolloutMachine } from '../../../src/machines/changes/rollout.machine.ts';
+import type { RolloutContext } from '../../../src/machines/changes/rollout.setup.ts';
 import { describeStatechart, fewTimings } from './statechart.ts';
 
 const from: ContainerSpec = { image: 'old', cpusMillis: 500, memMillis: 512_000 };

@@ -1,6 +1,6 @@
 /** The model of the roster statechart. */
 import assert from 'node:assert/strict';
-import { rosterMachine } from '../../../src/machines/roster.machine.ts';
+import { rosterMachine } from '../../../src/machines/kernels/roster.machine.ts';
 import { describeStatechart } from './statechart.ts';
 
 const hostOf = (taskId: string) => ({ taskId, address: `address of ${taskId}`, accepts: true });

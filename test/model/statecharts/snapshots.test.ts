@@ -1,6 +1,6 @@
 /** The model of the statechart that takes and restores snapshots of etcd. */
 import assert from 'node:assert/strict';
-import { snapshotsMachine } from '../../../src/machines/snapshots.machine.ts';
+import { snapshotsMachine } from '../../../src/machines/etcd/snapshots.machine.ts';
 import type { ReachableNode } from '../../../src/domain/mesos/observations.ts';
 import type { Snapshot } from '../../../src/domain/etcd/snapshots.ts';
 import { describeStatechart } from './statechart.ts';

@@ -1,6 +1,6 @@
 /** The model of the storage statechart. */
 import assert from 'node:assert/strict';
-import { storageMachine } from '../../../src/machines/storage.machine.ts';
+import { storageMachine } from '../../../src/machines/storage/storage.machine.ts';
 import type { ReachableNode } from '../../../src/domain/mesos/observations.ts';
 import { describeStatechart } from './statechart.ts';
 

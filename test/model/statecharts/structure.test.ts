@@ -1,53 +1,18 @@
 /** Structural rules for every statechart, checked against its definition. */
 import assert from 'node:assert/strict';
-import { globSync, readFileSync, readdirSync } from 'node:fs';
-import { join } from 'node:path';
+import { globSync, readFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
 import { test } from 'node:test';
-import type { AnyStateMachine, AnyStateNode } from 'xstate';
+import type { AnyStateNode } from 'xstate';
 import { describeStructure, nodesOf } from '#model-tests';
 import { electionTimes } from '../../../src/domain/etcd/election-times.ts';
-import { certificatesMachine } from '../../../src/machines/certificates.machine.ts';
-import { clusterMachine } from '../../../src/machines/cluster.machine.ts';
-import { containerMachine } from '../../../src/machines/container.machine.ts';
-import { deploymentMachine } from '../../../src/machines/deployment.machine.ts';
-import { evacuationMachine } from '../../../src/machines/evacuation.machine.ts';
-import { gatewayMachine } from '../../../src/machines/gateway.machine.ts';
-import { incidentsMachine } from '../../../src/machines/incidents.machine.ts';
-import { jobsMachine } from '../../../src/machines/jobs.machine.ts';
-import { leaderWatchMachine } from '../../../src/machines/leader-watch.machine.ts';
-import { limits } from '../../../src/machines/limits.ts';
-import { loadMachine } from '../../../src/machines/load.machine.ts';
-import { membershipMachine } from '../../../src/machines/membership.machine.ts';
-import { mesosSessionMachine } from '../../../src/machines/mesos-session.machine.ts';
-import { nodeWatchMachine } from '../../../src/machines/node-watch.machine.ts';
-import { notificationsMachine } from '../../../src/machines/notifications.machine.ts';
-import { rolloutMachine } from '../../../src/machines/rollout.machine.ts';
-import { rosterMachine } from '../../../src/machines/roster.machine.ts';
-import { snapshotsMachine } from '../../../src/machines/snapshots.machine.ts';
-import { storageMachine } from '../../../src/machines/storage.machine.ts';
-import type { StateMeta } from '../../../src/machines/labels.ts';
+import { clusterMachine } from '../../../src/machines/cluster/cluster.machine.ts';
+import { limits } from '../../../src/machines/shared/limits.ts';
+import { allMachines } from '../../../tools/statecharts.ts';
+import type { StateMeta } from '../../../src/machines/shared/labels.ts';
 
 const folder = join(import.meta.dirname, '../../../src/machines');
-const machines: Readonly<Record<string, AnyStateMachine>> = {
-  'certificates.machine.ts': certificatesMachine,
-  'cluster.machine.ts': clusterMachine as unknown as AnyStateMachine,
-  'container.machine.ts': containerMachine,
-  'deployment.machine.ts': deploymentMachine,
-  'evacuation.machine.ts': evacuationMachine,
-  'gateway.machine.ts': gatewayMachine,
-  'incidents.machine.ts': incidentsMachine,
-  'jobs.machine.ts': jobsMachine,
-  'leader-watch.machine.ts': leaderWatchMachine,
-  'load.machine.ts': loadMachine,
-  'membership.machine.ts': membershipMachine,
-  'mesos-session.machine.ts': mesosSessionMachine,
-  'node-watch.machine.ts': nodeWatchMachine,
-  'notifications.machine.ts': notificationsMachine,
-  'rollout.machine.ts': rolloutMachine,
-  'roster.machine.ts': rosterMachine,
-  'snapshots.machine.ts': snapshotsMachine,
-  'storage.machine.ts': storageMachine,
-};
+const machines = Object.fromEntries((await allMachines()).map(({ file, machine }) => [file, machine]));
 
 /** Long-running actors, which last as long as their state and so need no deadline. */
 const goesOn = [
@@ -76,16 +41,16 @@ const waitsForEver = {
   takeCharge: 'the lease of the daemon in charge ends only when that daemon does',
 };
 
-/** The source of a statechart's file and of its parts, which are in the folder of the same name. */
+/** The source of a statechart's file and of its parts. They start with its name, unless it has its folder to itself. */
 function sourceOf(file: string): string {
-  return [file, ...globSync(`${file.replace('.machine.ts', '')}/*.ts`, { cwd: folder })]
+  const isAlone = Object.keys(machines).filter((other) => dirname(other) === dirname(file)).length === 1;
+  return globSync(isAlone ? `${dirname(file)}/*.ts` : file.replace('.machine.', '.*.'), { cwd: folder })
     .map((path) => readFileSync(join(folder, path), 'utf8'))
     .join('\n');
 }
 
 test('every statechart in src/machines is tested', () => {
-  const files = readdirSync(folder).filter((file) => file.endsWith('.machine.ts'));
-  assert.deepEqual(files.toSorted(), Object.keys(machines).toSorted());
+  assert.deepEqual(globSync('**/*.machine.ts', { cwd: folder }).toSorted(), Object.keys(machines).toSorted());
 });
 
 for (const [file, machine] of Object.entries(machines)) {

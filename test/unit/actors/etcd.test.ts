@@ -11,7 +11,7 @@ import { defineRebuildActor, defineRecoverActor } from '../../../src/actors/etcd
 import { EtcdOrigin } from '../../../src/actors/etcd-origin.ts';
 import { RegentError } from '../../../src/domain/errors.ts';
 import type { Leader, MemberStatus } from '../../../src/domain/etcd/leadership.ts';
-import type { ServingLease } from '../../../src/domain/jupyter/right-to-serve.ts';
+import type { ServingLease } from '../../../src/domain/jupyter/serving-lease.ts';
 import type { EtcdCluster } from '../../../src/ports/etcd-cluster.ts';
 import type { NodeShell } from '../../../src/ports/node-shell.ts';
 import { ask, follow, recordingPort } from './actors.ts';

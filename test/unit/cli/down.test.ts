@@ -5,7 +5,7 @@ import { describe, test } from 'node:test';
 import { tearDownFramework, type RunningDaemon } from '../../../src/targets/operations/tear-down.ts';
 import { isSubscribed } from '../../../src/domain/monitoring/status.ts';
 import { releasedPath } from '../../../src/domain/monitoring/released-names.ts';
-import { clusterMachine } from '../../../src/machines/cluster.machine.ts';
+import { clusterMachine } from '../../../src/machines/cluster/cluster.machine.ts';
 import { withLock } from '../../../src/util/lock.ts';
 
 const withinMs = 200;

@@ -6,7 +6,7 @@ import type { Adapters } from '../../../src/daemon/adapters.ts';
 import type { ClusterActor } from '../../../src/daemon/cluster-logic.ts';
 import { createInspection } from '../../../src/daemon/inspector.ts';
 import type { DaemonSettings } from '../../../src/daemon/settings.ts';
-import { clusterMachine } from '../../../src/machines/cluster.machine.ts';
+import { clusterMachine } from '../../../src/machines/cluster/cluster.machine.ts';
 import { until } from '../../support/deadline.ts';
 
 for (const name of ['token-lab', 'secrets', 'my-api-key'])

@@ -5,7 +5,7 @@ import { createActor, createMachine, fromPromise } from 'xstate';
 import { Scheduler } from '../../../src/daemon/jobs/scheduler.ts';
 import { jobDefaults } from '../../../src/domain/jobs/job.ts';
 import { Ledger } from '../../../src/domain/jobs/ledger.ts';
-import { jobsMachine } from '../../../src/machines/jobs.machine.ts';
+import { jobsMachine } from '../../../src/machines/jobs/jobs.machine.ts';
 
 /** The real statechart, with one container that has room for one run. `seen` is what an inspector could show. */
 function start(t, { hasRoster = true } = {}) {

@@ -13,10 +13,10 @@ import { isAlong, segmentsOf } from '#inspector/chart/segments.ts';
 import { textWidth } from '#inspector/chart/text-width.ts';
 import { definitionOf } from '#inspector/definition.ts';
 import type { StateDefinition } from '#inspector/feed-format.ts';
-import { containerMachine } from '../../../src/machines/container.machine.ts';
-import { gatewayMachine } from '../../../src/machines/gateway.machine.ts';
+import { containerMachine } from '../../../src/machines/containers/container.machine.ts';
+import { gatewayMachine } from '../../../src/machines/failover/failover.machine.ts';
 import { within } from '../../support/deadline.ts';
-import { storageMachine } from '../../../src/machines/storage.machine.ts';
+import { storageMachine } from '../../../src/machines/storage/storage.machine.ts';
 import { differences } from '../../../src/cli/generated-files.ts';
 
 const machines: AnyStateMachine[] = [];

@@ -3,8 +3,8 @@ import { test } from 'node:test';
 import type { ContainerReport } from '../../../src/domain/containers/container-reports.ts';
 import { defaultCommands } from '../../../src/domain/changes/operator-commands.ts';
 import { createClusterFacts, type ClusterSnapshot } from '../../../src/inspector/cluster-facts.ts';
-import { clusterMachine } from '../../../src/machines/cluster.machine.ts';
-import { mesosSessionMachine } from '../../../src/machines/mesos-session.machine.ts';
+import { clusterMachine } from '../../../src/machines/cluster/cluster.machine.ts';
+import { mesosSessionMachine } from '../../../src/machines/mesos/mesos-session.machine.ts';
 import { manualClock } from './parts.ts';
 
 const report = (slot: number, phase: ContainerReport['phase']): ContainerReport => ({

@@ -3,17 +3,17 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { createActor, fromCallback, type AnyStateMachine } from 'xstate';
 import { createControls } from '#inspector/control.ts';
-import { clusterMachine } from '../../../src/machines/cluster.machine.ts';
-import { containerMachine } from '../../../src/machines/container.machine.ts';
-import { eventSchemas } from '../../../src/machines/event-schemas.ts';
-import { gatewayMachine } from '../../../src/machines/gateway.machine.ts';
-import { leaderWatchMachine } from '../../../src/machines/leader-watch.machine.ts';
-import { loadMachine } from '../../../src/machines/load.machine.ts';
-import { membershipMachine } from '../../../src/machines/membership.machine.ts';
-import { mesosSessionMachine } from '../../../src/machines/mesos-session.machine.ts';
-import { nodeWatchMachine } from '../../../src/machines/node-watch.machine.ts';
-import { snapshotsMachine } from '../../../src/machines/snapshots.machine.ts';
-import { storageMachine } from '../../../src/machines/storage.machine.ts';
+import { clusterMachine } from '../../../src/machines/cluster/cluster.machine.ts';
+import { containerMachine } from '../../../src/machines/containers/container.machine.ts';
+import { eventSchemas } from '../../../src/machines/shared/event-schemas.ts';
+import { gatewayMachine } from '../../../src/machines/failover/failover.machine.ts';
+import { leaderWatchMachine } from '../../../src/machines/etcd/leader-watch.machine.ts';
+import { loadMachine } from '../../../src/machines/monitoring/load.machine.ts';
+import { membershipMachine } from '../../../src/machines/etcd/membership.machine.ts';
+import { mesosSessionMachine } from '../../../src/machines/mesos/mesos-session.machine.ts';
+import { nodeWatchMachine } from '../../../src/machines/containers/node-watch.machine.ts';
+import { snapshotsMachine } from '../../../src/machines/etcd/snapshots.machine.ts';
+import { storageMachine } from '../../../src/machines/storage/storage.machine.ts';
 import { realClock, watch } from './parts.ts';
 
 const machines: readonly AnyStateMachine[] = [

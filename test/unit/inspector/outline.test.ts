@@ -11,8 +11,8 @@ import { definitionOf } from '#inspector/definition.ts';
 import type { MachineDefinition } from '#inspector/feed-format.ts';
 import { layoutEngine } from '../../../tools/statecharts.ts';
 import { outlineOf } from '../../../src/inspector/web/outlines.ts';
-import { clusterMachine } from '../../../src/machines/cluster.machine.ts';
-import { containerMachine } from '../../../src/machines/container.machine.ts';
+import { clusterMachine } from '../../../src/machines/cluster/cluster.machine.ts';
+import { containerMachine } from '../../../src/machines/containers/container.machine.ts';
 
 const container = definitionOf(containerMachine);
 const cluster = definitionOf(clusterMachine);

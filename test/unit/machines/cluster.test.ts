@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { limits } from '../../../src/machines/limits.ts';
+import { limits } from '../../../src/machines/shared/limits.ts';
 import { FakeWorld } from './fake-world.ts';
 
 async function formed(size = 3): Promise<{ world: FakeWorld; daemon: ReturnType<FakeWorld['startDaemon']> }> {

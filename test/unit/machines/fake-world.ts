@@ -4,16 +4,16 @@
  */
 import { createActor, fromCallback, fromPromise, type AnyEventObject } from 'xstate';
 import { createEvent, type RegentEvent } from '../../../src/domain/events/catalog.ts';
-import { clusterMachine } from '../../../src/machines/cluster.machine.ts';
-import { containerMachine } from '../../../src/machines/container.machine.ts';
-import { evacuationMachine } from '../../../src/machines/evacuation.machine.ts';
-import { gatewayMachine } from '../../../src/machines/gateway.machine.ts';
-import { jobsMachine } from '../../../src/machines/jobs.machine.ts';
-import { leaderWatchMachine } from '../../../src/machines/leader-watch.machine.ts';
-import { loadMachine } from '../../../src/machines/load.machine.ts';
-import { membershipMachine } from '../../../src/machines/membership.machine.ts';
-import { nodeWatchMachine } from '../../../src/machines/node-watch.machine.ts';
-import { mesosSessionMachine } from '../../../src/machines/mesos-session.machine.ts';
+import { clusterMachine } from '../../../src/machines/cluster/cluster.machine.ts';
+import { containerMachine } from '../../../src/machines/containers/container.machine.ts';
+import { evacuationMachine } from '../../../src/machines/kernels/evacuation.machine.ts';
+import { gatewayMachine } from '../../../src/machines/failover/failover.machine.ts';
+import { jobsMachine } from '../../../src/machines/jobs/jobs.machine.ts';
+import { leaderWatchMachine } from '../../../src/machines/etcd/leader-watch.machine.ts';
+import { loadMachine } from '../../../src/machines/monitoring/load.machine.ts';
+import { membershipMachine } from '../../../src/machines/etcd/membership.machine.ts';
+import { nodeWatchMachine } from '../../../src/machines/containers/node-watch.machine.ts';
+import { mesosSessionMachine } from '../../../src/machines/mesos/mesos-session.machine.ts';
 import type { Snapshot } from '../../../src/domain/etcd/snapshots.ts';
 import type {
   JupyterStopResult,
@@ -24,9 +24,9 @@ import type {
 } from '../../../src/domain/mesos/observations.ts';
 import type { Ledger } from '../../../src/domain/jobs/ledger.ts';
 import type { Kernel } from '../../../src/domain/jupyter/kernels.ts';
-import { rosterMachine } from '../../../src/machines/roster.machine.ts';
-import { snapshotsMachine } from '../../../src/machines/snapshots.machine.ts';
-import { storageMachine } from '../../../src/machines/storage.machine.ts';
+import { rosterMachine } from '../../../src/machines/kernels/roster.machine.ts';
+import { snapshotsMachine } from '../../../src/machines/etcd/snapshots.machine.ts';
+import { storageMachine } from '../../../src/machines/storage/storage.machine.ts';
 import { closing, initialRoute, opening, type JupyterRoute } from '../../../src/domain/jupyter/jupyter-route.ts';
 import type { ListedMember } from '../../../src/domain/etcd/membership.ts';
 import { emptyNames, type NameTable } from '../../../src/domain/containers/naming.ts';

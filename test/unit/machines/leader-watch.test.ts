@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { MemberStatus } from '../../../src/domain/etcd/leadership.ts';
-import { leaderWatchMachine, type StatusPoll } from '../../../src/machines/leader-watch.machine.ts';
-import { limits } from '../../../src/machines/limits.ts';
+import { leaderWatchMachine, type StatusPoll } from '../../../src/machines/etcd/leader-watch.machine.ts';
+import { limits } from '../../../src/machines/shared/limits.ts';
 import { Run } from '#model-tests';
 
 const nodes = ['a', 'b', 'c'].map((taskId, k) => ({ taskId, address: `10.0.0.${k + 1}` }));

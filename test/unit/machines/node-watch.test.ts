@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { createActor, fromCallback, fromPromise, setup, type AnyEventObject } from 'xstate';
-import { limits } from '../../../src/machines/limits.ts';
-import { nodeWatchMachine } from '../../../src/machines/node-watch.machine.ts';
+import { limits } from '../../../src/machines/shared/limits.ts';
+import { nodeWatchMachine } from '../../../src/machines/containers/node-watch.machine.ts';
 import type { NodeCheckResult } from '../../../src/ports/node-shell.ts';
 import { VirtualClock } from '../../../src/sim/virtual-clock.ts';
 

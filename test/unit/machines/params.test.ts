@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { chart } from '../../../src/machines/cluster/chart.ts';
-import { required, withEvent } from '../../../src/machines/params.ts';
+import { required, withEvent } from '../../../src/machines/shared/params.ts';
 
 // The type check is the test of these three.
 chart.createStateConfig({ on: { 'leader.settled': { actions: withEvent('noteLeader') } } });

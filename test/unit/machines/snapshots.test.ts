@@ -4,7 +4,7 @@ import { createActor, toPromise } from 'xstate';
 import { Run } from '#model-tests';
 import { defineSaveSnapshotActor } from '../../../src/actors/node.actors.ts';
 import type { ReachableNode } from '../../../src/domain/mesos/observations.ts';
-import { snapshotsMachine } from '../../../src/machines/snapshots.machine.ts';
+import { snapshotsMachine } from '../../../src/machines/etcd/snapshots.machine.ts';
 import type { EtcdCluster } from '../../../src/ports/etcd-cluster.ts';
 import type { NodeShell } from '../../../src/ports/node-shell.ts';
 

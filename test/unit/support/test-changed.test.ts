@@ -13,7 +13,7 @@ const withClusters = (changed: string): readonly string[] =>
     .toSorted();
 
 test("a source file selects the tests that import it, its area's topics and its step", () => {
-  const source = 'src/machines/jobs.machine.ts';
+  const source = 'src/machines/jobs/jobs.machine.ts';
   const { files, steps, hasPython } = affectedBy([source]);
   for (const file of ['model/statecharts/jobs', 'model/sim/jobs', 'cluster/rig/operations', 'cluster/journey/local'])
     assert.ok(files.includes(`test/${file}.test.ts`), file);

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { globSync } from 'node:fs';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { test } from 'node:test';
 import { installationRoot } from '../../../src/util/installation.ts';
 import { selectSteps } from '../../support/journey-steps.ts';
@@ -39,8 +39,8 @@ test('no step and no report occurs in both tiers', () => {
 test('the basic tier has quick tests, a small model of every statechart, and one cluster', () => {
   assert.deepEqual(namesOf({}), ['node image', 'python', 'model', 'simulation runs', 'unit', 'rig']);
   assert.deepEqual(neededSuites(stepsOf({})).toSorted(), ['cluster', 'model', 'python', 'unit']);
-  for (const file of globSync('*.machine.ts', { cwd: join(installationRoot, 'src/machines') }))
-    assert.ok(filesOf({}).includes(`test/model/statecharts/${file.replace('.machine', '.test')}`), file);
+  for (const file of globSync('*/*.machine.ts', { cwd: join(installationRoot, 'src/machines') }))
+    assert.ok(filesOf({}).includes(`test/model/statecharts/${basename(file).replace('.machine', '.test')}`), file);
 });
 
 test('without a privilege, the basic tier leaves out only its cluster, and says why', () => {

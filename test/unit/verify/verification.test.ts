@@ -5,7 +5,7 @@ import type { ClusterView } from '../../../src/verify/cluster-view.ts';
 import { Probes } from '../../../src/verify/probes.ts';
 import { conditionTitles } from '../../../src/verify/titles.ts';
 import { runVerification } from '../../../src/verify/verification.ts';
-import { limits } from '../../../src/machines/limits.ts';
+import { limits } from '../../../src/machines/shared/limits.ts';
 import { FakeCluster } from './fake-world.ts';
 
 const onlyC1 = { isOverSsh: false, skipped: Object.keys(conditionTitles).filter((id) => id !== 'C1') };

@@ -1,4 +1,4 @@
-"""The container's side of the serving lease. test/unit/domain/jupyter/right-to-serve.test.ts tests the daemon's side with the same file."""
+"""The container's side of the serving lease. test/unit/domain/jupyter/serving-lease.test.ts tests the daemon's side with the same file."""
 
 import json
 

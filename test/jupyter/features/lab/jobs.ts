@@ -14,7 +14,7 @@ import type { DaemonContext } from '../../../../src/daemon/context.ts';
 import { jobs } from '../../../../src/daemon/features/jobs.ts';
 import { Scheduler } from '../../../../src/daemon/jobs/scheduler.ts';
 import { isActive, type Job, type JobDefinition } from '../../../../src/domain/jobs/job.ts';
-import { jobsMachine } from '../../../../src/machines/jobs.machine.ts';
+import { jobsMachine } from '../../../../src/machines/jobs/jobs.machine.ts';
 import { until } from '../../../support/deadline.ts';
 import { savePicture } from '../../../support/pictures.ts';
 import { slowTest } from '../../../support/extent.ts';

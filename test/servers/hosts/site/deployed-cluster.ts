@@ -7,7 +7,7 @@ import type { Verification } from '../../../../src/api/routes/diagnostics.ts';
 import { defaultSocketPath } from '../../../../src/api/socket-path.ts';
 import { hostPaths, unitName } from '../../../../src/targets/servers/paths.ts';
 import type { ClusterStatus } from '../../../../src/domain/monitoring/status.ts';
-import { limits } from '../../../../src/machines/limits.ts';
+import { limits } from '../../../../src/machines/shared/limits.ts';
 import { type CommandResult } from '../../../../src/util/process.ts';
 import { until } from '../../../support/deadline.ts';
 import { daemonStatus } from '../daemon-status.ts';

@@ -6,7 +6,7 @@ import { pino } from 'pino';
 import { recordEvent } from '../../../../src/domain/events/event-log.ts';
 import { catalog, createEvent, eventCodes, logEvent } from '../../../../src/domain/events/catalog.ts';
 import { fromLegacySentence } from '../../../../src/domain/events/legacy.ts';
-import { reported } from '../../../../src/machines/report.ts';
+import { reported } from '../../../../src/machines/shared/report.ts';
 import { renderEventDocs } from './event-docs.ts';
 
 const root = join(import.meta.dirname, '../../../..');

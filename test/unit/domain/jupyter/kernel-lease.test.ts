@@ -9,7 +9,7 @@ import {
   type Roster,
 } from '../../../../src/domain/jupyter/kernel-lease.ts';
 import { defaultCommands, parseOperatorCommand, withKernelWait } from '../../../../src/domain/changes/operator-commands.ts';
-import { servingLeaseMs } from '../../../../src/domain/jupyter/right-to-serve.ts';
+import { servingLeaseMs } from '../../../../src/domain/jupyter/serving-lease.ts';
 
 const roster: Roster = { placement: 'leader', hosts: [{ taskId: 'a', address: '10.0.0.1', accepts: false }] };
 

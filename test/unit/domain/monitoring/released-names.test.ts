@@ -5,10 +5,10 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { nodesOf } from '#model-tests';
 import { releasedKeys, releasedPath, releasedState } from '../../../../src/domain/monitoring/released-names.ts';
-import { clusterMachine } from '../../../../src/machines/cluster.machine.ts';
-import { containerMachine } from '../../../../src/machines/container.machine.ts';
-import { eventSchemas } from '../../../../src/machines/event-schemas.ts';
-import { mesosSessionMachine } from '../../../../src/machines/mesos-session.machine.ts';
+import { clusterMachine } from '../../../../src/machines/cluster/cluster.machine.ts';
+import { containerMachine } from '../../../../src/machines/containers/container.machine.ts';
+import { eventSchemas } from '../../../../src/machines/shared/event-schemas.ts';
+import { mesosSessionMachine } from '../../../../src/machines/mesos/mesos-session.machine.ts';
 
 const released = JSON.parse(readFileSync(join(import.meta.dirname, '../../../fixtures/interfaces/4c919674.charts.json'), 'utf8'));
 const charts = { cluster: clusterMachine, container: containerMachine, mesosSession: mesosSessionMachine };

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import type { ClusterFacts, ContainerFacts } from '../../../../src/inspector/facts.ts';
 import { sayKernels, standingOf } from '../../../../src/inspector/web/containers.ts';
 import { headlineOf } from '../../../../src/inspector/web/headline.ts';
-import { containerLabels } from '../../../../src/machines/labels.ts';
+import { containerLabels } from '../../../../src/machines/shared/labels.ts';
 
 const container = (slot: number, more: Partial<ContainerFacts> = {}): ContainerFacts => ({
   slot,

@@ -11,7 +11,7 @@ import { nameChanges } from '../../../../src/domain/containers/name-changes.ts';
 import { causeInCluster } from '../../../../src/inspector/web/causes.ts';
 import { lanesOf } from '../../../../src/inspector/web/lanes.ts';
 import { sayNamed } from '../../../../src/inspector/web/names.ts';
-import { initialContext } from '../../../../src/machines/container/context.ts';
+import { initialContext } from '../../../../src/machines/containers/container.context.ts';
 
 test('task ids become labels, and UUIDs are shortened', () => {
   const text = 'my-lab-s0-g104-i12 replaces my-lab-s0-g9-i1 in 7c9e6679-7425-40de-944b-e07fc1f90ae7-0000';

@@ -8,7 +8,7 @@ from regent_etcd import decoded, encoded
 from .client import Client, Json, RefusedError, retry
 from .space import clear_alarms
 
-# Names the Jupyter that may serve now: src/domain/jupyter/right-to-serve.ts.
+# Names the Jupyter that may serve now: src/domain/jupyter/serving-lease.ts.
 SERVING_LEASE = b"/regent/serves"
 # Below etcd's limits for one request: 128 operations and 1.5 MiB.
 BATCH_OPERATIONS = 100

@@ -1,0 +1,168 @@
+/**
+ * Converges the servers to cluster.yaml. A change of the host list has several stages, and each stage applies the parts in order. The chart
+ * stores nothing: after an interruption it starts again, and plans from the record on the hosts.
+ */
+import { assign, setup } from 'xstate';
+import { delaysOf } from '../shared/delays.ts';
+import { deploymentLabels as labels } from './deployment.labels.ts';
+import { promiseSlot } from '../shared/slots.ts';
+import type { StateMeta } from '../shared/labels.ts';
+
+/** The passes of each stage. A pass is the name of a part, or `null` for all parts, host by host. */
+export type Outline = readonly (readonly (string | null)[])[];
+
+export interface Position {
+  readonly stage: number;
+  readonly part: string | null;
+  /** The index of the host to restart next; 0 if there is none. */
+  readonly host: number;
+}
+
+interface Context {
+  readonly outline: Outline;
+  readonly stage: number;
+  readonly pass: number;
+  /** The hosts that the pass has yet to restart. */
+  readonly queue: readonly number[];
+}
+
+const position = ({ context: { outline, stage, pass, queue } }: { readonly context: Context }): Position => ({
+  stage,
+  part: outline[stage]?.[pass] ?? null,
+  host: queue[0] ?? 0,
+});
+
+const failed = '#deployment.failed';
+const step = { input: position, onError: failed };
+const shortDeadline = { deployStepMs: failed };
+const longDeadline = { deployTransferMs: failed };
+
+export const deploymentMachine = setup({
+  types: { context: {} as Context, meta: {} as StateMeta, tags: {} as 'deployed' | 'failed' },
+  actors: {
+    makePlan: promiseSlot<Outline, Position>('makePlan'),
+    approvePlan: promiseSlot<boolean, Position>('approvePlan'),
+    lockHosts: promiseSlot<void, Position>('lockHosts'),
+    supplyHosts: promiseSlot<void, Position>('supplyHosts'),
+    vacateHosts: promiseSlot<void, Position>('vacateHosts'),
+    recordStage: promiseSlot<void, Position>('recordStage'),
+    retireHosts: promiseSlot<void, Position>('retireHosts'),
+    startPass: promiseSlot<readonly number[], Position>('startPass'),
+    awaitOthers: promiseSlot<void, Position>('awaitOthers'),
+    restartHost: promiseSlot<void, Position>('restartHost'),
+    finishPass: promiseSlot<void, Position>('finishPass'),
+    settleStage: promiseSlot<void, Position>('settleStage'),
+  },
+  guards: {
+    isApproved: (_, answer: boolean) => answer,
+    hasHostToRestart: ({ context }) => context.queue.length > 0,
+    hasNextPass: ({ context }) => context.pass + 1 < (context.outline[context.stage]?.length ?? 0),
+    hasNextStage: ({ context }) => context.stage + 1 < context.outline.length,
+  },
+  actions: {
+    storeOutline: assign((_, outline: Outline) => ({ outline })),
+    queueHosts: assign((_, queue: readonly number[]) => ({ queue })),
+    nextHost: assign(({ context }) => ({ queue: context.queue.slice(1) })),
+    nextPass: assign(({ context }) => ({ pass: context.pass + 1 })),
+    nextStage: assign(({ context }) => ({ stage: context.stage + 1, pass: 0 })),
+  },
+  delays: delaysOf('deployStepMs', 'deployTransferMs'),
+}).createMachine({
+  id: 'deployment',
+  context: { outline: [], stage: 0, pass: 0, queue: [] },
+  initial: 'planning',
+  states: {
+    planning: {
+      meta: labels.planning,
+      invoke: {
+        ...step,
+        id: 'makePlan',
+        src: 'makePlan',
+        onDone: { target: 'confirming', actions: { type: 'storeOutline', params: ({ event }) => event.output } },
+      },
+      after: shortDeadline,
+    },
+    confirming: {
+      meta: labels.confirming,
+      invoke: {
+        ...step,
+        id: 'approvePlan',
+        src: 'approvePlan',
+        onDone: [{ guard: { type: 'isApproved', params: ({ event }) => event.output }, target: 'locking' }, { target: 'declined' }],
+      },
+      after: shortDeadline,
+    },
+    locking: { meta: labels.locking, invoke: { ...step, id: 'lockHosts', src: 'lockHosts', onDone: 'supplying' }, after: shortDeadline },
+    supplying: {
+      meta: labels.supplying,
+      invoke: { ...step, id: 'supplyHosts', src: 'supplyHosts', onDone: 'vacating' },
+      after: longDeadline,
+    },
+    vacating: {
+      meta: labels.vacating,
+      invoke: { ...step, id: 'vacateHosts', src: 'vacateHosts', onDone: 'recording' },
+      after: longDeadline,
+    },
+    recording: {
+      meta: labels.recording,
+      invoke: { ...step, id: 'recordStage', src: 'recordStage', onDone: 'retiring' },
+      after: shortDeadline,
+    },
+    retiring: {
+      meta: labels.retiring,
+      invoke: { ...step, id: 'retireHosts', src: 'retireHosts', onDone: 'applying' },
+      after: shortDeadline,
+    },
+    applying: {
+      description:
+        'Changes that interrupt nothing go to all hosts at once. Restarts go to one host at a time, while the others are healthy.',
+      initial: 'starting',
+      states: {
+        starting: {
+          meta: labels.starting,
+          invoke: {
+            ...step,
+            id: 'startPass',
+            src: 'startPass',
+            onDone: { target: 'choosing', actions: { type: 'queueHosts', params: ({ event }) => event.output } },
+          },
+          after: longDeadline,
+        },
+        choosing: { always: [{ guard: 'hasHostToRestart', target: 'awaitingOthers' }, { target: 'verifying' }] },
+        awaitingOthers: {
+          meta: labels.awaitingOthers,
+          invoke: { ...step, id: 'awaitOthers', src: 'awaitOthers', onDone: 'restarting' },
+          after: longDeadline,
+        },
+        restarting: {
+          meta: labels.restarting,
+          invoke: { ...step, id: 'restartHost', src: 'restartHost', onDone: { target: 'choosing', actions: 'nextHost' } },
+          after: longDeadline,
+        },
+        verifying: {
+          meta: labels.verifying,
+          invoke: {
+            ...step,
+            id: 'finishPass',
+            src: 'finishPass',
+            onDone: [{ guard: 'hasNextPass', target: 'starting', actions: 'nextPass' }, { target: '#deployment.settling' }],
+          },
+          after: longDeadline,
+        },
+      },
+    },
+    settling: {
+      meta: labels.settling,
+      invoke: {
+        ...step,
+        id: 'settleStage',
+        src: 'settleStage',
+        onDone: [{ guard: 'hasNextStage', target: 'vacating', actions: 'nextStage' }, { target: 'deployed' }],
+      },
+      after: longDeadline,
+    },
+    deployed: { tags: 'deployed', meta: labels.deployed, type: 'final' },
+    declined: { meta: labels.declined, type: 'final' },
+    failed: { tags: 'failed', meta: labels.failed, type: 'final' },
+  },
+});

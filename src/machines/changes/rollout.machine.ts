@@ -1,0 +1,136 @@
+/**
+ * A rolling change: replaces one container at a time, followers first, checks each new one, and rolls back if one is unhealthy. Each phase
+ * is stored before it takes effect, so another daemon can resume it. This statechart only names the container to retire; the cluster's
+ * maintenance region stops it, so a rollout never overlaps with a drain or a scale-down.
+ */
+import { not } from 'xstate';
+import { isAdvancing, type RolloutStep } from '../../domain/changes/rollout.ts';
+import { retryState } from '../shared/delays.ts';
+import { limits } from '../shared/limits.ts';
+import { required, withEvent } from '../shared/params.ts';
+import { reportWriteError, reportWriteTimeout, timedOut } from '../shared/report.ts';
+import { nodeToCheck, rollout, stepOf, type RolloutContext } from './rollout.setup.ts';
+import { reasonOf } from '../shared/slots.ts';
+import { rolloutLabels as labels } from '../shared/labels.ts';
+
+const when = (params: RolloutStep['kind']) => ({ type: 'isStep', params }) as const;
+const during = (params: RolloutStep['kind']) => ({ guard: { type: 'isStepOver', params }, target: 'waiting' }) as const;
+
+function stepFailure({ context }: { context: RolloutContext }): { reason: string } {
+  const step = stepOf(context);
+  return { reason: required('reason' in step ? step.reason : null, 'a failed or blocked step') };
+}
+
+export const rolloutMachine = rollout.createMachine({
+  id: 'rollout',
+  context: ({ input }) => ({ rollout: input.rollout, view: null, checked: [], subject: null, failures: [] }),
+  initial: 'idle',
+  on: {
+    'cluster.changed': { actions: withEvent('noteView') },
+    'rollout.start': { guard: 'canStart', target: '.saving', actions: withEvent('begin') },
+    'rollout.abort': {
+      guard: 'isAdvancing',
+      target: '.saving',
+      actions: { type: 'rollBack', params: { reason: 'aborted by an operator' } },
+    },
+  },
+  states: {
+    idle: { tags: 'idle', meta: labels.idle, always: { guard: 'isActive', target: 'active' } },
+    saving: {
+      meta: labels.saving,
+      invoke: {
+        id: 'saveRollout',
+        src: 'saveRollout',
+        input: ({ context }) => ({ rollout: required(context.rollout, 'a rollout') }),
+        onDone: { target: 'idle', actions: 'announce' },
+        onError: { target: 'savingAgain', actions: reportWriteError('rollout') },
+      },
+      after: { storeMs: { target: 'savingAgain', actions: reportWriteTimeout('rollout') } },
+    },
+    savingAgain: retryState('saving', labels.saving),
+    awaitingKernels: {
+      meta: labels.awaitingKernels,
+      description: 'Waiting for busy kernels does not count against the deadline.',
+      always: { guard: not('isAwaitingKernels'), target: 'active' },
+    },
+    active: {
+      description: 'Each container that passes its check restarts the deadline. A rollback has none.',
+      initial: 'waiting',
+      always: { guard: 'isAwaitingKernels', target: 'awaitingKernels' },
+      after: {
+        rolloutStepMs: {
+          guard: 'isAdvancing',
+          target: 'saving',
+          actions: { type: 'rollBack', params: { reason: `no new container became healthy within ${limits.rolloutStepMs / 1_000} s` } },
+        },
+      },
+      states: {
+        waiting: {
+          meta: labels.waiting,
+          exit: 'pickSubject',
+          always: [
+            { guard: when('fail'), target: '#rollout.saving', actions: { type: 'rollBack', params: stepFailure } },
+            { guard: when('blocked'), target: 'blocked' },
+            { guard: when('check'), target: 'checking' },
+            { guard: when('replaceFollower'), target: 'replacingFollower' },
+            { guard: when('replaceLeader'), target: 'replacingLeader' },
+            {
+              guard: when('finish'),
+              target: '#rollout.saving',
+              actions: {
+                type: 'enterPhase',
+                params: ({ context }) => ({ phase: isAdvancing(context.rollout) ? 'complete' : 'rolledBack' }),
+              },
+            },
+          ],
+        },
+        replacingFollower: { meta: labels.replacingFollower, entry: 'retire', exit: 'retireNone', always: during('replaceFollower') },
+        replacingLeader: { meta: labels.replacingLeader, entry: 'retire', exit: 'retireNone', always: during('replaceLeader') },
+        blocked: {
+          meta: labels.blocked,
+          description: 'An overload stretches the deadline, so it restarts when one begins or ends.',
+          always: during('blocked'),
+          on: { 'load.changed': { target: 'blocked', reenter: true } },
+          after: { rolloutBlockedMs: { target: '#rollout.saving', actions: { type: 'rollBack', params: stepFailure } } },
+        },
+        checking: {
+          meta: labels.checking,
+          description: 'The share is writable, Jupyter starts, and a kernel runs a cell.',
+          always: during('check'),
+          invoke: {
+            id: 'checkContainer',
+            src: 'checkContainer',
+            input: ({ context }) => ({ node: nodeToCheck(context) }),
+            onDone: [
+              {
+                guard: 'isCanary',
+                target: '#rollout.saving',
+                actions: ['notePassed', { type: 'enterPhase', params: { phase: 'rolling' } }],
+              },
+              { target: '#rollout.active', reenter: true, actions: 'notePassed' },
+            ],
+            onError: {
+              target: 'checkingAgain',
+              actions: { type: 'noteFailed', params: ({ event }) => ({ reason: reasonOf(event.error) }) },
+            },
+          },
+          after: { rolloutCheckMs: { target: 'checkingAgain', actions: { type: 'noteFailed', params: { reason: timedOut } } } },
+        },
+        checkingAgain: {
+          ...retryState('checking', labels.checking),
+          always: [
+            during('check'),
+            {
+              guard: 'hasFailedChecks',
+              target: '#rollout.saving',
+              actions: {
+                type: 'rollBack',
+                params: ({ context }) => ({ reason: `${context.subject} is unhealthy: ${context.failures.at(-1)}` }),
+              },
+            },
+          ],
+        },
+      },
+    },
+  },
+});

@@ -1,0 +1,223 @@
+/**
+ * The root statechart. It acquires the daemon lease, loads the stored state, owns one `container` actor per slot, and combines the other
+ * charts' reports on the leader, members, hostnames and route. It decides placement and hostnames, and leaves other decisions to the chart
+ * that observes their cause.
+ */
+import { assign, stopChild } from 'xstate';
+import { createEvent } from '../../domain/events/catalog.ts';
+import type { JupyterRoute } from '../../domain/jupyter/jupyter-route.ts';
+import { sizes } from '../../domain/changes/operator-commands.ts';
+import { agents } from './agents.region.ts';
+import { chart, exitOnFailure } from './chart.ts';
+import { initialContext, containerId, isFormed, sizeOf, takeOver } from './context.ts';
+import { leadership } from './leadership.region.ts';
+import { canShrink } from './maintenance.actions.ts';
+import { maintenance } from './maintenance.region.ts';
+import { membership } from './membership.region.ts';
+import { naming } from './hostnames.region.ts';
+import { paused } from './paused.state.ts';
+import { placement } from './placement.region.ts';
+import { service } from './route.region.ts';
+import { session } from './session.region.ts';
+import { storage } from './storage.region.ts';
+import { tearingDown } from './tearing-down.state.ts';
+import { retryState } from '../shared/delays.ts';
+import { withEvent } from '../shared/params.ts';
+import { reportError, reportTimeout } from '../shared/report.ts';
+import { clusterLabels as labels } from '../shared/labels.ts';
+
+export const clusterMachine = chart.createMachine({
+  id: 'cluster',
+  context: ({ input }) => initialContext(input),
+  initial: 'takingCharge',
+  invoke: { id: 'load', src: 'load', onError: exitOnFailure('load', '.deposed') },
+  on: { decision: { actions: withEvent('forwardReport') }, 'load.changed': { actions: withEvent('noteLoad') } },
+  states: {
+    takingCharge: {
+      meta: labels.takingCharge,
+      description: 'Only one daemon is active: the previous lease must expire first. Meanwhile a standby fences a lost leader.',
+      invoke: [
+        {
+          id: 'takeCharge',
+          src: 'takeCharge',
+          input: {},
+          onDone: 'loading',
+          onError: { target: 'takingChargeAgain', actions: reportError('daemon.lease_pending') },
+        },
+        { id: 'guardRoute', src: 'guardRoute', input: {}, onError: exitOnFailure('guardRoute') },
+      ],
+    },
+    takingChargeAgain: retryState('takingCharge', labels.takingCharge),
+    loading: {
+      tags: 'loading',
+      meta: labels.loading,
+      invoke: {
+        id: 'loadCluster',
+        src: 'loadCluster',
+        input: {},
+        onDone: [
+          {
+            guard: ({ event, context }) =>
+              event.output.orders.size === null && sizeOf(event.output) > 0 && sizeOf(event.output) !== context.size,
+            target: 'refused',
+            actions: {
+              type: 'report',
+              params: ({ context, event }) =>
+                createEvent('daemon.size_mismatch', { stored: sizeOf(event.output), configured: context.size }),
+            },
+          },
+          {
+            guard: ({ event }) => event.output.orders.isPaused,
+            target: '#cluster.paused.holding',
+            actions: assign(({ context, event }) => takeOver(context, event.output)),
+          },
+          {
+            target: 'serving',
+            actions: assign(({ context, event }) => takeOver(context, event.output)),
+          },
+        ],
+        onError: { target: 'loadingAgain', actions: reportError('store.load_failed') },
+      },
+      after: { storeMs: { target: 'loadingAgain', actions: reportTimeout('store.load_failed') } },
+    },
+    loadingAgain: { ...retryState('loading', labels.loading), tags: 'loading' },
+
+    serving: {
+      tags: 'serving',
+      type: 'parallel',
+      entry: ['reportResizedNames', 'spawnContainers'],
+      exit: Array.from({ length: sizes.most }, (_, slot) => stopChild(containerId(slot))),
+      // After a scale-down, reload the stored state so that every child actor restarts with the new size. The containers keep running.
+      always: [
+        { guard: ({ context }) => canShrink(context), target: 'loading' },
+        { guard: 'hasStaleRoster', actions: 'shareRoster' },
+      ],
+      invoke: [
+        { id: 'watchCharge', src: 'watchCharge', input: {}, onError: exitOnFailure('watchCharge') },
+        {
+          id: 'mesosSession',
+          src: 'mesosSession',
+          input: ({ context }) => ({ frameworkId: context.frameworkId }),
+          onError: exitOnFailure('mesosSession'),
+        },
+        { id: 'leaderWatch', src: 'leaderWatch', onError: exitOnFailure('leaderWatch') },
+        {
+          id: 'membership',
+          src: 'membership',
+          input: ({ context }) => ({ size: context.size, formed: isFormed(context) }),
+          onError: exitOnFailure('membership'),
+        },
+        {
+          id: 'gateway',
+          src: 'gateway',
+          input: ({ context }): { route: JupyterRoute } => ({ route: context.stored.route }),
+          onError: exitOnFailure('gateway'),
+        },
+        { id: 'roster', src: 'roster', onError: exitOnFailure('roster') },
+        { id: 'jobs', src: 'jobs', onError: exitOnFailure('jobs') },
+        { id: 'storage', src: 'storage', onError: exitOnFailure('storage') },
+        { id: 'snapshots', src: 'snapshots', onError: exitOnFailure('snapshots') },
+        { id: 'rollout', src: 'rollout', input: ({ context }) => ({ rollout: context.rollout }), onError: exitOnFailure('rollout') },
+      ],
+      on: {
+        'cluster.pause': {
+          target: 'paused',
+          actions: { type: 'report', params: createEvent('cluster.paused', {}) },
+        },
+        'container.changed': {
+          actions: [
+            // First record the report. `trackLaunchFailures` compares it with the previous one, which `noteReport` overwrites.
+            withEvent('trackLaunchFailures'),
+            withEvent('noteReport'),
+            // Then update the child actors. The gateway chart must have the new roster and the loss before it learns the leader.
+            'shareRoster',
+            'broadcast',
+            withEvent('notifyContainerGone'),
+            'sendLeaderToGateway',
+            // The remaining actions read the recorded report, and do not depend on each other.
+            'grantKills',
+            { type: 'notifyRemovedMembers', params: { listed: null } },
+            'releaseEmptyAgents',
+            'updateRollout',
+            'trackSuspects',
+            withEvent('noteUnconfirmed'),
+          ],
+        },
+        'container.died': { actions: [withEvent('notifyJupyterDied'), withEvent('triggerElection')] },
+        // Evict only if the other members form a quorum. If they are unresponsive too, the daemon itself may be partitioned.
+        'container.silent': [{ guard: withEvent('mayBeSlow') }, { guard: withEvent('hasQuorumWithout'), actions: withEvent('condemn') }],
+        'container.slow': { actions: withEvent('noteSlow') },
+        'load.changed': { actions: [withEvent('noteLoad'), withEvent('forwardLoad'), 'broadcast', 'trackSuspects'] },
+        'container.doubtful': { actions: withEvent('reconcileTask') },
+        'offer.unused': { actions: withEvent('returnOffer') },
+        'offer.rescinded': { actions: { type: 'dropOffers', params: ({ event }) => ({ offerId: event.offerId }) } },
+        'agent.failed': { actions: withEvent('reconcileAgentTasks') },
+        'agents.leaving': { actions: [withEvent('noteLeaving'), 'releaseEmptyAgents'] },
+        'agent.staying': { actions: withEvent('noteStaying') },
+        'task.changed': { actions: [withEvent('routeTask'), withEvent('trackMarkedGone'), withEvent('settleUnconfirmed')] },
+        'tasks.unconfirmed': { actions: 'reconcileUnconfirmed' },
+        'member.unresponsive': { actions: withEvent('evictUnresponsive') },
+        'leader.silent': { actions: withEvent('condemnUnresponsiveLeader') },
+        'members.healthy': {
+          actions: [withEvent('noteHealthy'), 'notifyJoined', 'broadcast', 'grantKills', 'adoptResponding', 'trackSuspects'],
+        },
+        'members.listed': {
+          actions: [
+            withEvent('noteListed'),
+            'sendVoters',
+            'notifyJoined',
+            withEvent('notifyRemovedMembers'),
+            'grantKills',
+            'trackSuspects',
+          ],
+        },
+        'membership.bootstrap': { actions: withEvent('startInitialMembers') },
+        'membership.formationFailed': { actions: withEvent('condemnFormation') },
+        'member.start': { actions: withEvent('startJoiningMember') },
+        // The expiry of the serving lease fences a slow container's Jupyter, so the failover needs no eviction.
+        'service.condemn': [{ guard: withEvent('mayBeSlow') }, { actions: withEvent('condemn') }],
+        'member.replace': { actions: withEvent('condemn') },
+        'snapshots.kept': { actions: withEvent('noteSnapshots') },
+        'etcd.snapshot': { actions: withEvent('forwardSnapshotCommand') },
+        'etcd.restore': { actions: withEvent('forwardSnapshotCommand') },
+        'rollout.start': { actions: withEvent('forwardRolloutCommand') },
+        'rollout.abort': { actions: withEvent('forwardRolloutCommand') },
+        'rollout.saved': { actions: [withEvent('noteRollout'), 'updateRollout'] },
+        'rollout.retiring': { actions: withEvent('noteRetiring') },
+        'session.failedOver': {
+          target: 'deposed',
+          actions: { type: 'report', params: ({ event }) => createEvent('mesos.superseded', { reason: event.why }) },
+        },
+        'daemon.deposed': {
+          target: 'deposed',
+          actions: { type: 'report', params: ({ event }) => createEvent('daemon.lease_lost', { reason: event.why }) },
+        },
+      },
+      states: {
+        life: {
+          initial: 'running',
+          states: { running: { meta: labels.running, on: { 'cluster.tearDown': '#cluster.tearingDown' } } },
+        },
+        session,
+        placement,
+        agents,
+        membership,
+        leadership,
+        maintenance,
+        naming,
+        service,
+        storage,
+      },
+    },
+    paused,
+    tearingDown,
+
+    refused: {
+      type: 'final',
+      description: 'With a different size, the daemon would treat existing members as orphans.',
+    },
+    tornDown: { type: 'final', tags: 'tornDown' },
+    notTornDown: { type: 'final' },
+    deposed: { type: 'final', tags: 'deposed' },
+  },
+});

@@ -1,0 +1,96 @@
+/** Assigns hostnames and keeps the containers' hosts files current. */
+import { and, not, or } from 'xstate';
+import { retryState } from '../shared/delays.ts';
+import { reportError, reportTimeout } from '../shared/report.ts';
+import { clusterLabels as labels } from '../shared/labels.ts';
+import { chart } from './chart.ts';
+import { nodesToAudit, nodesToPublish, tableOf } from './context.ts';
+
+export const naming = chart.createStateConfig({
+  initial: 'current',
+  states: {
+    current: {
+      tags: 'hostnamesCurrent',
+      meta: labels.current,
+      always: [
+        { guard: 'hasNamesToAssign', target: 'current', reenter: true, actions: 'assignNames' },
+        { guard: and(['hasNamesToPublish', 'isFailingOver']), target: 'lettingJupyterMove' },
+        { guard: 'hasNamesToPublish', target: 'publishing' },
+      ],
+      // Audit periodically: an operator, or a write that seemed to fail but was applied, may have changed a hosts file.
+      after: {
+        namesAuditMs: [
+          { guard: 'hasNamesToAudit', target: 'auditing' },
+          { target: 'current', reenter: true },
+        ],
+      },
+    },
+    auditing: {
+      tags: 'hostnamesCurrent',
+      meta: labels.current,
+      description: 'Rewrites every hosts file to undo external changes. A pending update takes priority.',
+      always: [
+        { guard: 'hasNamesToAssign', target: 'current' },
+        { guard: 'hasNamesToPublish', target: 'publishing' },
+      ],
+      invoke: {
+        id: 'auditNames',
+        src: 'publishNames',
+        input: ({ context }) => ({ names: context.names, table: tableOf(context), nodes: nodesToAudit(context) }),
+        onDone: {
+          target: 'checking',
+          actions: [
+            { type: 'reportPublishFailures', params: ({ event }) => event.output },
+            'forgetPublished',
+            { type: 'notePublished', params: ({ event }) => event.output },
+          ],
+        },
+        onError: {
+          target: 'publishingAgain',
+          actions: ['forgetPublished', reportError('names.audit_failed')],
+        },
+      },
+      after: {
+        publishNamesMs: {
+          target: 'publishingAgain',
+          actions: ['forgetPublished', reportTimeout('names.audit_failed')],
+        },
+      },
+    },
+    lettingJupyterMove: {
+      meta: labels.publishing,
+      description: 'Delays the hosts files briefly, to leave the CPU to the starting Jupyter.',
+      always: [
+        { guard: or(['hasNamesToAssign', not('hasNamesToPublish')]), target: 'current' },
+        { guard: not('isFailingOver'), target: 'publishing' },
+      ],
+      after: { namesWaitMs: 'publishing' },
+    },
+    publishing: {
+      meta: labels.publishing,
+      invoke: {
+        id: 'publishNames',
+        src: 'publishNames',
+        input: ({ context }) => ({ names: context.names, table: tableOf(context), nodes: nodesToPublish(context) }),
+        onDone: {
+          target: 'checking',
+          actions: [
+            { type: 'reportPublishFailures', params: ({ event }) => event.output },
+            { type: 'notePublished', params: ({ event }) => event.output },
+          ],
+        },
+        onError: { target: 'publishingAgain', actions: reportError('names.publish_failed') },
+      },
+      after: { publishNamesMs: { target: 'publishingAgain', actions: reportTimeout('names.publish_failed') } },
+    },
+    checking: {
+      description: 'Unreachable containers are retried after a delay. New hostnames are published at once.',
+      always: [
+        { guard: 'hasNamesToAssign', target: 'current' },
+        { guard: 'hasNamesToPublish', target: 'publishingAgain' },
+        { target: 'current' },
+      ],
+    },
+    publishingAgain: retryState('current', labels.publishing),
+  },
+});

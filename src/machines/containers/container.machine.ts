@@ -1,0 +1,571 @@
+/**
+ * One slot, across all of its replacements. It takes an offer, stores the launch, starts the task, provisions it over SSH and joins etcd.
+ * The container then follows or leads until it is lost and replaced. The actor lives as long as the cluster, so a replacement is a new task
+ * but needs no new actor id.
+ */
+import { and, assign, not, sendTo } from 'xstate';
+import { createEvent } from '../../domain/events/catalog.ts';
+import { initialContext, intentOf, nodeOf, relaunchBackoffMs, type ContainerContext } from './container.context.ts';
+import { container } from './container.setup.ts';
+import { retryState } from '../shared/delays.ts';
+import { limits } from '../shared/limits.ts';
+import { required, withEvent } from '../shared/params.ts';
+import { reportTaskError, reportTaskTimeout } from '../shared/report.ts';
+import { reasonOf } from '../shared/slots.ts';
+import { containerLabels as labels } from '../shared/labels.ts';
+
+/** The container is then handled like one on a lost host. */
+const abandonUnconfirmed = {
+  target: '#container.abandoned',
+  actions: {
+    type: 'report',
+    params: ({ context }: { context: ContainerContext }) =>
+      createEvent('container.abandoned', { taskId: context.taskId, reason: 'Mesos has not confirmed the kill' }),
+  },
+} as const;
+
+const launchTimedOut = {
+  target: '#condemned',
+  actions: { type: 'noteReason', params: { why: `Mesos did not start it within ${limits.launchMs / 1_000} s` } },
+} as const;
+
+export const containerMachine = container.createMachine({
+  id: 'container',
+  context: ({ input }) => initialContext(input),
+  initial: 'deciding',
+  on: {
+    // A container that was unreachable at takeover is provisioned when it returns. If it is routed by then, that must not stop its Jupyter.
+    'jupyter.exposed': { actions: assign({ keepsJupyter: true }) },
+    'load.changed': { actions: assign({ isOverloaded: ({ event }) => event.isOverloaded }) },
+  },
+  states: {
+    deciding: { always: [{ guard: 'isAdopted', target: 'adopting' }, { target: 'wanted' }] },
+
+    wanted: {
+      meta: labels.wanted,
+      entry: { type: 'notifyPhase', params: { phase: 'wanted' } },
+      on: {
+        'offer.assigned': {
+          target: 'offered',
+          actions: assign(({ event }) => ({
+            offer: event.offer,
+            spec: event.spec,
+            agentId: event.offer.agentId,
+            hostname: event.offer.hostname,
+          })),
+        },
+      },
+    },
+
+    offered: {
+      meta: labels.offered,
+      description: 'The intent is stored before the launch, so that a restart launches at most once.',
+      entry: { type: 'notifyPhase', params: { phase: 'launching' } },
+      invoke: {
+        id: 'recordIntent',
+        src: 'recordIntent',
+        input: ({ context }) => ({ intent: intentOf(context) }),
+        onDone: 'launching',
+        onError: {
+          target: 'wantedAgain',
+          actions: [reportTaskError('container.record_failed'), 'returnOffer', assign({ offer: null, agentId: null, hostname: null })],
+        },
+      },
+      after: {
+        storeMs: {
+          target: 'wantedAgain',
+          actions: [reportTaskTimeout('container.record_failed'), 'returnOffer', assign({ offer: null, agentId: null, hostname: null })],
+        },
+      },
+      on: {
+        'offer.void': {
+          guard: withEvent('isOfferVoid'),
+          target: 'wantedAgain',
+          actions: assign({ offer: null, agentId: null, hostname: null }),
+        },
+      },
+    },
+    wantedAgain: {
+      ...retryState('wanted', labels.offered),
+      description: 'Limits the retry rate if the store fails immediately.',
+      entry: { type: 'notifyPhase', params: { phase: 'launching' } },
+    },
+
+    launching: {
+      meta: labels.launching,
+      entry: {
+        type: 'report',
+        params: ({ context }) =>
+          createEvent('container.launching', {
+            taskId: context.taskId,
+            agent: required(context.hostname, 'a hostname'),
+            replaces: context.replaces,
+          }),
+      },
+      initial: 'accepting',
+      states: {
+        accepting: {
+          invoke: {
+            id: 'launch',
+            src: 'launch',
+            input: ({ context }) => ({ intent: intentOf(context), offer: required(context.offer, 'an offer') }),
+            onDone: 'accepted',
+            onError: { target: 'doubtful', actions: reportTaskError('container.launch_uncertain') },
+          },
+        },
+        // Ignore TASK_UNKNOWN here: it may answer a reconciliation from before the ACCEPT. The launch deadline catches a task that is
+        // really lost.
+        accepted: {},
+        late: {
+          description: 'The deadline has passed on an overloaded host, where another launch would be just as slow.',
+          entry: 'reconcileTask',
+          always: { guard: not('isOverloaded'), ...launchTimedOut },
+        },
+        doubtful: {
+          meta: labels.doubtful,
+          description: "A failed ACCEPT may still have arrived. Only the task's status settles it.",
+          entry: 'reconcileTask',
+          on: {
+            'task.changed': [
+              { guard: withEvent('isRunning'), target: '#container.alive', actions: withEvent('noteRunning') },
+              {
+                guard: withEvent('isTerminalUnreachableOrUnknown'),
+                target: '#container.lost',
+                actions: [withEvent('noteTaskReason'), 'forgetUntriedSpec'],
+              },
+            ],
+          },
+          after: { adoptMs: { target: 'doubtful', reenter: true } },
+        },
+      },
+      on: {
+        'task.changed': [
+          { guard: withEvent('isRunning'), target: 'alive', actions: withEvent('noteRunning') },
+          { guard: withEvent('isTerminalOrUnreachable'), target: 'lost', actions: withEvent('noteTaskReason') },
+        ],
+        'framework.removed': { target: 'ending', actions: withEvent('noteReason') },
+        condemn: { target: '#condemned', actions: withEvent('noteReason') },
+      },
+      after: { launchMs: [{ guard: 'isOverloaded', target: '.late' }, launchTimedOut] },
+    },
+
+    adopting: {
+      meta: labels.adopting,
+      description: 'Found in the store after a restart, until Mesos or its own etcd member shows that it runs.',
+      entry: { type: 'notifyPhase', params: { phase: 'launching' } },
+      on: {
+        'member.responding': {
+          guard: 'hasJoinedBefore',
+          target: 'alive',
+          actions: { type: 'report', params: ({ context }) => createEvent('container.adopted', { taskId: context.taskId }) },
+        },
+        'task.changed': [
+          {
+            guard: withEvent('isRunning'),
+            target: 'alive',
+            actions: [
+              withEvent('noteRunning'),
+              { type: 'report', params: ({ context }) => createEvent('container.adopted', { taskId: context.taskId }) },
+            ],
+          },
+          { guard: withEvent('isMemberUnreachable'), target: 'outOfReach', actions: withEvent('noteTaskReason') },
+          {
+            guard: withEvent('isTerminalUnreachableOrUnknown'),
+            target: 'lost',
+            actions: [withEvent('noteTaskReason'), 'forgetUntriedSpec'],
+          },
+        ],
+        'framework.removed': { target: 'ending', actions: withEvent('noteReason') },
+        condemn: { target: '#condemned', actions: withEvent('noteReason') },
+      },
+      after: {
+        // The reconciliation request or its response was lost. That says nothing about the task, so ask again.
+        adoptMs: { target: 'adopting', reenter: true, actions: 'reconcileTask' },
+      },
+    },
+
+    alive: {
+      // Reset the failures from before the agent became unreachable.
+      entry: [assign({ attempts: 0, why: '' }), { type: 'noteCpuWait', params: { waitMsPerS: null } }],
+      initial: 'provisioning',
+      exit: assign({ kernels: null }),
+      invoke: {
+        id: 'nodeWatch',
+        src: 'nodeWatch',
+        input: ({ context }) => ({ node: nodeOf(context) }),
+        onError: {
+          actions: reportTaskError('container.unmonitored'),
+        },
+      },
+      on: {
+        'task.changed': [
+          { guard: withEvent('isMemberUnreachable'), target: 'outOfReach', actions: withEvent('noteTaskReason') },
+          { guard: withEvent('isTerminalUnreachableOrUnknown'), target: 'lost', actions: withEvent('noteTaskReason') },
+        ],
+        'framework.removed': { target: 'ending', actions: withEvent('noteReason') },
+        condemn: { target: '#condemned', actions: withEvent('noteReason') },
+        'node.silent': { actions: withEvent('reportUnresponsive') },
+        'service.died': [
+          { guard: withEvent('isRequestedExit') },
+          { actions: { type: 'reportDeath', params: ({ event }) => ({ service: event.service }) } },
+        ],
+        'cpu.short': [
+          {
+            guard: withEvent('isNewlyStarved'),
+            actions: [
+              withEvent('noteCpuWait'),
+              {
+                type: 'report',
+                params: ({ context, event }) =>
+                  createEvent('container.starved', { taskId: context.taskId, waitMsPerS: event.waitMsPerS ?? 0 }),
+              },
+            ],
+          },
+          { actions: withEvent('noteCpuWait') },
+        ],
+        'kernels.listed': { actions: assign({ kernels: ({ event }) => event.kernels }) },
+        'kernel.ended': {
+          actions: {
+            type: 'report',
+            params: ({ context, event }) =>
+              createEvent('kernel.killed', { taskId: context.taskId, notebook: event.notebook, outOfMemory: event.outOfMemory }),
+          },
+        },
+      },
+      states: {
+        provisioning: {
+          meta: labels.provisioning,
+          id: 'provisioning',
+          entry: ['countAttempt', { type: 'notifyPhase', params: { phase: 'provisioning' } }],
+          invoke: {
+            id: 'provision',
+            src: 'provision',
+            input: ({ context }) => ({
+              node: nodeOf(context),
+              expectedFingerprint: context.hostKeyFingerprint,
+              keepsJupyter: context.keepsJupyter,
+            }),
+            onDone: {
+              target: 'pinned',
+              // Provisioning has stopped any stray Jupyter. This daemon starts all later ones, so provisioning again must not stop them.
+              actions: assign({ hostKeyFingerprint: ({ event }) => event.output.hostKeyFingerprint, keepsJupyter: true, why: '' }),
+            },
+            onError: {
+              target: 'provisioningAgain',
+              actions: [assign({ why: ({ event }) => reasonOf(event.error) }), reportTaskError('container.provision_failed')],
+            },
+          },
+          after: {
+            provisionMs: {
+              target: 'provisioningAgain',
+              actions: [assign({ why: 'SSH setup timed out' }), reportTaskTimeout('container.provision_failed')],
+            },
+          },
+        },
+        provisioningAgain: {
+          entry: 'excuseAttempt',
+          ...retryState([{ guard: 'canTryAgain', target: 'provisioning' }, { target: '#condemned' }], labels.provisioning),
+        },
+        pinned: {
+          meta: labels.pinned,
+          description: 'Address and host key are stored before the container joins etcd.',
+          invoke: {
+            id: 'recordPinned',
+            src: 'recordIntent',
+            input: ({ context }) => ({ intent: intentOf(context) }),
+            onDone: 'joiningEtcd',
+            onError: { target: 'pinnedAgain', actions: reportTaskError('container.record_failed') },
+          },
+          after: { storeMs: { target: 'pinnedAgain', actions: reportTaskTimeout('container.record_failed') } },
+        },
+        pinnedAgain: {
+          ...retryState('pinned', labels.pinned),
+          description: 'Store failures are retried indefinitely and do not count against the container.',
+        },
+
+        joiningEtcd: {
+          initial: 'deciding',
+          entry: [assign({ attempts: 0 }), { type: 'notifyPhase', params: { phase: 'joining' } }],
+          on: { 'member.joined': 'member' },
+          states: {
+            deciding: { always: [{ guard: 'hasJoinedBefore', target: 'catchingUp' }, { target: 'waitingForTurn' }] },
+            waitingForTurn: { meta: labels.waitingForTurn, on: { 'etcd.start': { target: 'recording', actions: withEvent('noteStart') } } },
+            recording: {
+              meta: labels.recordingStart,
+              // Report `etcdStarted` before starting etcd, because a member may be running here from now on.
+              entry: [assign({ etcdStarted: true }), { type: 'notifyPhase', params: { phase: 'joining' } }],
+              invoke: {
+                id: 'recordStart',
+                src: 'recordIntent',
+                input: ({ context }) => ({ intent: intentOf(context) }),
+                onDone: 'starting',
+                onError: { target: 'recordingAgain', actions: reportTaskError('container.record_failed') },
+              },
+              after: { storeMs: { target: 'recordingAgain', actions: reportTaskTimeout('container.record_failed') } },
+              on: { 'etcd.start': { actions: withEvent('noteStart') } },
+            },
+            recordingAgain: {
+              ...retryState('recording', labels.recordingStart),
+              description: 'Keeps the start command, which an initial member receives only once.',
+              on: { 'etcd.start': { actions: withEvent('noteStart') } },
+            },
+            starting: {
+              meta: labels.startingEtcd,
+              entry: 'countAttempt',
+              invoke: {
+                id: 'startEtcd',
+                src: 'startEtcd',
+                input: ({ context }) => ({
+                  node: nodeOf(context),
+                  initialCluster: required(context.initialCluster, 'the initial cluster'),
+                  initialClusterState: context.initialClusterState,
+                  ...(context.spec && { memMillis: context.spec.memMillis, cpusMillis: context.spec.cpusMillis }),
+                }),
+                onDone: {
+                  target: 'catchingUp',
+                  actions: [assign({ attempts: 0, why: '' }), { type: 'notifyPhase', params: { phase: 'joining' } }],
+                },
+                onError: {
+                  target: 'startingAgain',
+                  actions: [assign({ why: ({ event }) => reasonOf(event.error) }), reportTaskError('member.start_failed')],
+                },
+              },
+              after: {
+                startEtcdMs: {
+                  target: 'startingAgain',
+                  actions: [assign({ why: 'etcd did not start in time' }), reportTaskTimeout('member.start_failed')],
+                },
+              },
+            },
+            startingAgain: {
+              entry: 'excuseAttempt',
+              ...retryState([{ guard: 'canTryAgain', target: 'starting' }, { target: '#condemned' }], labels.startingEtcd),
+            },
+            catchingUp: {
+              meta: labels.catchingUp,
+              // A new daemon may repeat the start command. Starting etcd is idempotent.
+              on: { 'etcd.start': { target: 'starting', actions: withEvent('noteStart') } },
+              after: {
+                joinMs: [
+                  { guard: 'isOverloaded', target: 'catchingUp', reenter: true },
+                  {
+                    target: '#condemned',
+                    actions: assign({ why: `its etcd member did not become a voter within ${limits.joinMs / 1_000} s` }),
+                  },
+                ],
+              },
+            },
+          },
+        },
+
+        member: {
+          entry: [assign({ failures: 0 }), { type: 'notifyPhase', params: { phase: 'member' } }],
+          initial: 'follower',
+          states: {
+            follower: {
+              id: 'follower',
+              meta: labels.follower,
+              entry: sendTo('nodeWatch', { type: 'jupyter.forbidden' }),
+              exit: sendTo('nodeWatch', { type: 'jupyter.allowed' }),
+              on: { 'leader.gained': 'leader', 'jupyter.exposed': 'leader.hostingJupyter' },
+            },
+            leader: {
+              initial: 'promoting',
+              on: { 'leader.lost': '.demoting' },
+              states: {
+                promoting: { meta: labels.promoting, on: { 'jupyter.exposed': 'hostingJupyter', 'leader.lost': '#follower' } },
+                hostingJupyter: { meta: labels.hostingJupyter, on: { 'jupyter.withdrawn': 'promoting' } },
+                demoting: { meta: labels.demoting, on: { 'jupyter.withdrawn': '#follower', 'leader.gained': 'hostingJupyter' } },
+              },
+            },
+          },
+        },
+      },
+    },
+
+    condemned: {
+      id: 'condemned',
+      entry: [
+        assign({ attempts: 0 }),
+        {
+          type: 'report',
+          params: ({ context }) => createEvent('container.evicting', { taskId: context.taskId, cause: context.cause, reason: context.why }),
+        },
+      ],
+      initial: 'waiting',
+      on: { 'framework.removed': { target: 'ending', actions: withEvent('noteReason') } },
+      states: {
+        waiting: {
+          meta: labels.condemned,
+          description: 'A member is killed or abandoned only while the others form a quorum.',
+          entry: { type: 'notifyPhase', params: { phase: 'condemned' } },
+          always: [
+            { guard: and(['hasNoMember', 'isKillOverdue']), ...abandonUnconfirmed },
+            { guard: 'hasNoMember', target: 'killing' },
+          ],
+          on: {
+            'kill.granted': [{ guard: 'isKillOverdue', ...abandonUnconfirmed }, { target: 'killing' }],
+            'task.changed': { guard: withEvent('isTerminal'), target: '#container.lost' },
+          },
+          // Mesos sends no update for a task that exited while it was unreachable, or after its framework was removed.
+          after: { reconcileTaskMs: { target: 'waiting', reenter: true, actions: 'reconcileTask' } },
+        },
+        killing: {
+          meta: labels.killing,
+          invoke: {
+            id: 'killTask',
+            src: 'killTask',
+            input: ({ context }) => ({ taskId: context.taskId, agentId: context.agentId }),
+            // Only a KILL that the master accepted counts. Without a master, no replacement could be launched.
+            onDone: { actions: 'countAttempt' },
+            onError: {
+              actions: reportTaskError('container.kill_failed'),
+            },
+          },
+          on: {
+            'task.changed': [
+              {
+                guard: withEvent('isMemberUnreachable'),
+                target: '#container.abandoned',
+                actions: {
+                  type: 'report',
+                  params: ({ context, event }) => createEvent('container.abandoned', { taskId: context.taskId, reason: event.news.why }),
+                },
+              },
+              { guard: withEvent('isTerminalUnreachableOrUnknown'), target: '#container.lost' },
+            ],
+            'kill.unconfirmed': abandonUnconfirmed,
+          },
+          // Other members may have died meanwhile, so the cluster must authorize each KILL again.
+          after: { killMs: 'waiting' },
+        },
+      },
+    },
+
+    abandoned: {
+      meta: labels.abandoned,
+      description: 'Evicted but unreachable, so its etcd may still run. The slot stays occupied until etcd removes the member.',
+      entry: { type: 'notifyPhase', params: { phase: 'abandoned' } },
+      on: {
+        'task.changed': [
+          { guard: withEvent('isRunning'), target: 'condemned' },
+          { guard: withEvent('isTerminal'), target: 'lost', actions: withEvent('noteTaskReason') },
+        ],
+        'framework.removed': { target: 'ending', actions: withEvent('noteReason') },
+      },
+      initial: 'waiting',
+      states: {
+        waiting: {
+          on: { 'member.removed': 'fencing' },
+          after: { reconcileTaskMs: { target: 'waiting', reenter: true, actions: 'reconcileTask' } },
+        },
+        fencing: {
+          meta: labels.fencing,
+          description: 'A removed member cannot renew the serving lease, but its Jupyter may serve until that expires.',
+          // Mesos reports the tasks of a dead agent as running until it notices the loss.
+          on: { 'task.changed': { guard: withEvent('isRunning') } },
+          after: { leaseExpiryMs: 'fenced' },
+        },
+        fenced: { type: 'final' },
+      },
+      onDone: 'lost',
+    },
+
+    ending: {
+      meta: labels.ending,
+      description:
+        'Mesos removed the framework. A running task is reported as unknown until its executor shuts down, so updates are ignored.',
+      entry: { type: 'notifyPhase', params: { phase: 'ending' } },
+      after: { executorShutdownMs: { target: 'outOfReach', actions: 'reconcileTask' } },
+    },
+
+    outOfReach: {
+      meta: labels.outOfReach,
+      description: 'Its state is unknown to Mesos. It stays a member while its etcd responds; otherwise etcd removes it first.',
+      entry: [
+        // Jupyter may be started here from now on, and a later provisioning must not stop it.
+        assign({ keepsJupyter: true }),
+        { type: 'notifyPhase', params: { phase: 'outOfReach' } },
+        { type: 'report', params: ({ context }) => createEvent('container.unreachable', { taskId: context.taskId, reason: context.why }) },
+      ],
+      on: {
+        'task.changed': [
+          {
+            guard: withEvent('isRunning'),
+            target: 'alive',
+            actions: [
+              withEvent('noteRunning'),
+              { type: 'report', params: ({ context }) => createEvent('container.reachable', { taskId: context.taskId }) },
+            ],
+          },
+          { guard: withEvent('isMemberUnreachable') },
+          { guard: withEvent('isTerminalUnreachableOrUnknown'), target: 'lost', actions: withEvent('noteTaskReason') },
+        ],
+        'framework.removed': { target: 'ending', actions: withEvent('noteReason') },
+        condemn: { target: '#condemned', actions: withEvent('noteReason') },
+      },
+      initial: 'waiting',
+      states: {
+        waiting: {
+          on: { 'member.removed': 'fencing' },
+          // Mesos does not repeat a status update, and the last one to arrive may be stale, so the task is reconciled.
+          after: { reconcileTaskMs: { target: 'waiting', reenter: true, actions: 'reconcileTask' } },
+        },
+        fencing: {
+          meta: labels.fencing,
+          description: 'Waits out its serving lease. Without a member it is evicted even if its agent returns.',
+          on: { 'task.changed': { guard: withEvent('isRunning') }, condemn: {} },
+          after: { leaseExpiryMs: 'fenced' },
+        },
+        fenced: { type: 'final' },
+      },
+      onDone: { target: '#condemned', actions: assign({ etcdStarted: false }) },
+    },
+
+    lost: {
+      entry: [
+        { type: 'notifyPhase', params: { phase: 'lost' } },
+        {
+          type: 'report',
+          params: ({ context }) => createEvent('container.lost', { taskId: context.taskId, cause: context.cause, reason: context.why }),
+        },
+      ],
+      always: 'replacing',
+    },
+
+    replacing: {
+      meta: labels.replacing,
+      description: 'Cleans up the SSH connection, endpoint and intent, then requests an offer.',
+      invoke: {
+        id: 'cleanUp',
+        src: 'cleanUp',
+        input: ({ context }) => ({
+          taskId: context.taskId,
+          node: context.address === null ? null : nodeOf(context),
+          containerId: context.containerId,
+        }),
+        onDone: [
+          { guard: 'hasFailedBefore', target: 'holdingBack' },
+          { target: 'wanted', actions: 'startNextIncarnation' },
+        ],
+        onError: { target: 'replacingAgain', actions: reportTaskError('container.cleanup_failed') },
+      },
+      after: { cleanUpMs: { target: 'replacingAgain', actions: reportTaskTimeout('container.cleanup_failed') } },
+    },
+    replacingAgain: retryState('replacing', labels.replacing),
+    holdingBack: {
+      meta: labels.holdingBack,
+      description: 'Backs off after repeated launch failures.',
+      entry: {
+        type: 'report',
+        params: ({ context }) =>
+          createEvent('container.launch_failed', {
+            taskId: context.taskId,
+            reason: context.why,
+            retrySeconds: relaunchBackoffMs(context) / 1_000,
+          }),
+      },
+      after: { relaunchBackoff: { target: 'wanted', actions: 'startNextIncarnation' } },
+    },
+  },
+});

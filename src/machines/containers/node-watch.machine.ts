@@ -1,0 +1,150 @@
+/**
+ * Monitors one running container. It follows the supervisor's reports, reconnects if the connection breaks, and periodically repairs
+ * external changes. It reports an unresponsive container, and the cluster chart decides whether to replace it.
+ */
+import { assign, raise, sendParent, setup } from 'xstate';
+import type { ReachableNode } from '../../domain/mesos/observations.ts';
+import type { NodeCheckResult } from '../../ports/node-shell.ts';
+import { delaysOf, retryState } from '../shared/delays.ts';
+import type { ContainerToNodeWatch, NodeWatchToContainer } from '../shared/events.ts';
+import { limits } from '../shared/limits.ts';
+import { withEvent } from '../shared/params.ts';
+import { callbackSlot, promiseSlot, reasonOf } from '../shared/slots.ts';
+import { nodeWatchLabels as labels, type StateMeta } from '../shared/labels.ts';
+
+export interface NodeWatchInput {
+  readonly node: ReachableNode;
+}
+
+interface NodeWatchContext {
+  node: ReachableNode;
+  /** Whether this container may run Jupyter. If so, only the gateway chart starts and stops it. If not, the health check stops it. */
+  mayServe: boolean;
+  /** Consecutive failed health checks. */
+  failures: number;
+}
+
+export const nodeWatchMachine = setup({
+  types: {
+    input: {} as NodeWatchInput,
+    context: {} as NodeWatchContext,
+    events: {} as
+      | ContainerToNodeWatch
+      | NodeWatchToContainer
+      | { type: 'connection.lost'; why: string }
+      | ({ type: 'tended' } & NodeCheckResult),
+    meta: {} as StateMeta,
+  },
+  actors: {
+    followReports: callbackSlot<{ node: ReachableNode }>('followReports'),
+    tend: promiseSlot<NodeCheckResult, { node: ReachableNode; mayServe: boolean }>('tend'),
+  },
+  actions: {
+    forward: sendParent((_, event: NodeWatchToContainer) => event),
+    notifyUnresponsive: sendParent(({ context }, { why }: { why: string }): NodeWatchToContainer => ({
+      type: 'node.silent',
+      why,
+      ...(context.failures >= limits.slowHealthCheckFailures && { isOverdue: true }),
+    })),
+    notifyCpuWait: sendParent((_, params: { waitMsPerS: number | null }): NodeWatchToContainer => ({ type: 'cpu.short', ...params })),
+    noteFailure: assign({ failures: ({ context }) => context.failures + 1 }),
+  },
+  guards: {
+    hasFailedOften: ({ context }) => (context.failures + 1) % limits.healthCheckFailures === 0,
+    isStarved: (_, { cpuWaitMsPerS }: NodeCheckResult) => (cpuWaitMsPerS ?? 0) > limits.starvedMsPerS,
+    hasRecovered: (_, { cpuWaitMsPerS }: NodeCheckResult) => (cpuWaitMsPerS ?? 0) < limits.starvedMsPerS / 2,
+  },
+  delays: delaysOf('healthCheckEveryMs', 'healthCheckRetryMs', 'healthCheckTimeoutMs', 'retryMs'),
+}).createMachine({
+  id: 'nodeWatch',
+  context: ({ input }) => ({ node: input.node, mayServe: true, failures: 0 }),
+  type: 'parallel',
+  states: {
+    reports: {
+      initial: 'following',
+      states: {
+        following: {
+          meta: labels.following,
+          invoke: {
+            id: 'followReports',
+            src: 'followReports',
+            input: ({ context }) => ({ node: context.node }),
+            onError: 'followingAgain',
+          },
+          on: {
+            'service.died': { actions: withEvent('forward') },
+            'kernel.ended': { actions: withEvent('forward') },
+            'kernels.listed': { actions: withEvent('forward') },
+            'connection.lost': 'followingAgain',
+          },
+        },
+        followingAgain: retryState('following', labels.followingAgain),
+      },
+    },
+    care: {
+      meta: labels.caring,
+      initial: 'pausing',
+      on: {
+        // Changing state cancels a health check that began with the old `mayServe`.
+        'jupyter.allowed': { target: '.pausing', actions: assign({ mayServe: true }) },
+        // The next check starts a standby Jupyter. Delay it briefly, because the Jupyter that takes over needs the CPU first.
+        'jupyter.forbidden': { target: '.pausingBriefly', actions: assign({ mayServe: false }) },
+      },
+      states: {
+        pausing: { after: { healthCheckEveryMs: 'tending' } },
+        pausingBriefly: { after: { healthCheckRetryMs: 'tending' } },
+        tending: {
+          invoke: {
+            id: 'tend',
+            src: 'tend',
+            input: ({ context }) => ({ node: context.node, mayServe: context.mayServe }),
+            onDone: {
+              target: 'pausing',
+              actions: [assign({ failures: 0 }), raise(({ event }) => ({ type: 'tended', ...event.output }))],
+            },
+            onError: [
+              {
+                guard: 'hasFailedOften',
+                target: 'pausing',
+                actions: ['noteFailure', { type: 'notifyUnresponsive', params: ({ event }) => ({ why: reasonOf(event.error) }) }],
+              },
+              { target: 'pausingBriefly', actions: 'noteFailure' },
+            ],
+          },
+          after: {
+            healthCheckTimeoutMs: [
+              {
+                guard: 'hasFailedOften',
+                target: 'pausing',
+                actions: ['noteFailure', { type: 'notifyUnresponsive', params: { why: 'it does not answer in time' } }],
+              },
+              { target: 'pausingBriefly', actions: 'noteFailure' },
+            ],
+          },
+        },
+      },
+    },
+    cpu: {
+      initial: 'enough',
+      states: {
+        enough: {
+          meta: labels.enough,
+          on: { tended: { guard: withEvent('isStarved'), target: 'short', actions: { type: 'notifyCpuWait', params: waitOf } } },
+        },
+        short: {
+          meta: labels.short,
+          on: {
+            tended: [
+              { guard: withEvent('hasRecovered'), target: 'enough', actions: { type: 'notifyCpuWait', params: { waitMsPerS: null } } },
+              { actions: { type: 'notifyCpuWait', params: waitOf } },
+            ],
+          },
+        },
+      },
+    },
+  },
+});
+
+function waitOf({ event }: { event: NodeCheckResult }): { waitMsPerS: number | null } {
+  return { waitMsPerS: event.cpuWaitMsPerS };
+}

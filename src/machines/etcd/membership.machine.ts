@@ -1,0 +1,367 @@
+/**
+ * Reconciles etcd's members with the containers, and reads the member list again after each step. The initial members bootstrap together.
+ * Later, members are removed, added as learners and promoted, one at a time.
+ */
+import { assign, enqueueActions, sendParent, setup } from 'xstate';
+import { createEvent, eventKey, type RegentEvent } from '../../domain/events/catalog.ts';
+import {
+  initialCluster,
+  membersOf,
+  nextMembershipStep,
+  quorum,
+  type ListedMember,
+  type MembershipStep,
+  type SparedMember,
+  type WantedMember,
+} from '../../domain/etcd/membership.ts';
+import { delaysOf } from '../shared/delays.ts';
+import { limits } from '../shared/limits.ts';
+import { required, withEvent, type EventOf } from '../shared/params.ts';
+import { reported } from '../shared/report.ts';
+import { promiseSlot, reasonOf } from '../shared/slots.ts';
+import { membershipLabels as labels, type StateMeta } from '../shared/labels.ts';
+import type { ReachableNode } from '../../domain/mesos/observations.ts';
+import type { ClusterToMembership, MembershipToCluster } from '../shared/events.ts';
+
+export interface MembershipInput {
+  readonly size: number;
+  /** Whether the cluster has already been formed. If so, it is not bootstrapped again unless all members die. */
+  readonly formed: boolean;
+}
+
+interface MembershipContext {
+  size: number;
+  formed: boolean;
+  wanted: readonly WantedMember[];
+  /** The containers of the latest bootstrap, including those that have died since. */
+  initialMembers: readonly WantedMember[];
+  spared: readonly SparedMember[];
+  /** The containers whose etcd may respond. */
+  endpoints: readonly ReachableNode[];
+  listed: readonly ListedMember[];
+  step: MembershipStep;
+  /** Keys of the latest events, so that a retry is reported once. */
+  said: readonly string[];
+}
+
+/** A step alternates with its refusals, so several events must be remembered. */
+const rememberedEvents = 4;
+
+const relistOnChange = { 'members.wanted': { target: 'listing', actions: withEvent('noteWanted') } };
+
+export const membershipMachine = setup({
+  types: {
+    input: {} as MembershipInput,
+    context: {} as MembershipContext,
+    events: {} as ClusterToMembership,
+    meta: {} as StateMeta,
+  },
+  actors: {
+    listMembers: promiseSlot<readonly ListedMember[], { endpoints: readonly ReachableNode[] }>('listMembers'),
+    addLearner: promiseSlot<void, { endpoints: readonly ReachableNode[]; peerUrl: string }>('addLearner'),
+    promoteMember: promiseSlot<void, { endpoints: readonly ReachableNode[]; memberId: string }>('promoteMember'),
+    removeMember: promiseSlot<void, { endpoints: readonly ReachableNode[]; memberId: string }>('removeMember'),
+  },
+  actions: {
+    noteWanted: assign((_, { wanted, spared, endpoints }: EventOf<ClusterToMembership, 'members.wanted'>) => ({
+      wanted,
+      spared,
+      endpoints,
+    })),
+    forgetCluster: assign({
+      formed: false,
+      wanted: [],
+      initialMembers: [],
+      spared: [],
+      endpoints: [],
+      listed: [],
+      step: { kind: 'none' },
+      said: [],
+    }),
+    notify: sendParent((_, params: MembershipToCluster): MembershipToCluster => params),
+    report: sendParent((_, event: RegentEvent) => reported(event)),
+    requestMemberStart: sendParent(({ context }): MembershipToCluster => {
+      const step = stepOf(context, 'start');
+      return { type: 'member.start', taskId: step.taskId, initialCluster: step.initialCluster };
+    }),
+    requestReplacement: sendParent(({ context }): MembershipToCluster => {
+      const { taskId, why } = stepOf(context, 'replace');
+      return { type: 'member.replace', taskId, why };
+    }),
+    requestBootstrap: sendParent(({ context }): MembershipToCluster => ({
+      type: 'membership.bootstrap',
+      taskIds: context.wanted.map((container) => container.taskId),
+      initialCluster: initialCluster(context.wanted),
+    })),
+    notifyFormationFailed: sendParent(({ context }): MembershipToCluster => ({
+      type: 'membership.formationFailed',
+      taskIds: context.initialMembers.map((container) => container.taskId),
+    })),
+    /** Reports the current step, unless it was reported recently. Retries therefore do not flood the event log. */
+    reportMembershipStep: enqueueActions(({ context, enqueue }) => {
+      const event = eventOf(context.step);
+      if (event === null || context.said.includes(eventKey(event))) return;
+      enqueue.sendParent(reported(event));
+      enqueue.assign({ said: [...context.said, eventKey(event)].slice(-rememberedEvents) });
+    }),
+    clearReported: assign({ said: [] }),
+    notifyListed: sendParent(({ context }): MembershipToCluster => ({ type: 'members.listed', listed: context.listed })),
+    /**
+     * Until etcd has listed its members, they are the initial ones. Without a list, the cluster chart would not count etcd as formed, and
+     * would neither protect nor recover it, while this chart no longer bootstraps.
+     */
+    assumeInitialMembers: enqueueActions(({ context: { listed, initialMembers }, enqueue }) => {
+      if (listed.length > 0 || initialMembers.length === 0) return;
+      enqueue.sendParent({ type: 'members.listed', listed: membersOf(initialCluster(initialMembers)) } satisfies MembershipToCluster);
+    }),
+    decide: assign({ step: ({ context }) => nextMembershipStep(context.listed, context.wanted, context.spared) }),
+  },
+  guards: {
+    isFormed: ({ context }) => context.formed,
+    /** A quorum is healthy, so the cluster exists, whichever daemon bootstrapped it. */
+    hasHealthyQuorum: ({ context }) => context.wanted.filter(({ healthy }) => healthy).length >= quorum(context.size),
+    canForm: ({ context }) => context.wanted.length === context.size,
+    isComplete: ({ context }) => context.step.kind === 'none' && context.wanted.length === context.size,
+    isPartial: ({ context }) => context.step.kind === 'none',
+    isRemoving: ({ context }) => context.step.kind === 'remove',
+    isAdding: ({ context }) => context.step.kind === 'add',
+    isStarting: ({ context }) => context.step.kind === 'start',
+    isReplacing: ({ context }) => context.step.kind === 'replace',
+    isPromoting: ({ context }) => context.step.kind === 'promote',
+  },
+  delays: delaysOf('formAgainMs', 'membersAuditMs', 'membershipCallMs', 'membershipWaitMs', 'startEtcdMs'),
+}).createMachine({
+  id: 'membership',
+  context: ({ input }) => ({
+    size: input.size,
+    formed: input.formed,
+    wanted: [],
+    initialMembers: [],
+    spared: [],
+    endpoints: [],
+    listed: [],
+    step: { kind: 'none' },
+    said: [],
+  }),
+  initial: 'deciding',
+  on: {
+    'members.wanted': { actions: withEvent('noteWanted') },
+    // Mesos has reported all members dead, so discard the old cluster's state and bootstrap again.
+    'members.dead': { target: '.forming', actions: 'forgetCluster' },
+  },
+  states: {
+    deciding: { always: [{ guard: 'isFormed', target: 'listing' }, { target: 'forming' }] },
+
+    forming: {
+      initial: 'waitingForAll',
+      states: {
+        waitingForAll: {
+          meta: labels.waitingForAll,
+          always: [
+            { guard: 'hasHealthyQuorum', target: '#membership.listing', actions: assign({ formed: true }) },
+            { guard: 'canForm', target: 'bootstrapping' },
+          ],
+          on: {
+            'members.wanted': [
+              // The cluster has had a leader, so an earlier daemon bootstrapped it, even if too few members are known to be healthy yet.
+              {
+                guard: ({ event }) => event.formed,
+                target: '#membership.listing',
+                actions: [withEvent('noteWanted'), assign({ formed: true })],
+              },
+              { actions: withEvent('noteWanted'), target: 'waitingForAll', reenter: true },
+            ],
+          },
+        },
+        failed: {
+          meta: labels.waitingForAll,
+          description: 'Limits the relaunch rate if initial members keep dying.',
+          after: { formAgainMs: 'waitingForAll' },
+        },
+        bootstrapping: {
+          meta: labels.bootstrapping,
+          entry: [
+            assign({ initialMembers: ({ context }) => context.wanted }),
+            { type: 'report', params: ({ context }) => createEvent('etcd.bootstrapping', { size: context.wanted.length }) },
+            'requestBootstrap',
+          ],
+          on: {
+            'members.wanted': [
+              {
+                // The containers changed, but a leader was elected or a quorum of the initial members is healthy. The cluster exists, so
+                // repair it.
+                guard: ({ context, event }) =>
+                  remaining(context, event.wanted).length < context.size &&
+                  (event.formed || remaining(context, event.wanted).filter(({ healthy }) => healthy).length >= quorum(context.size)),
+                target: '#membership.listing',
+                actions: [withEvent('noteWanted'), assign({ formed: true })],
+              },
+              {
+                // Too few initial members are left for an election, so the bootstrap starts again. A quorum is kept: it may have elected a
+                // leader and accepted writes since the last poll.
+                guard: ({ context, event }) => remaining(context, event.wanted).length < quorum(context.size),
+                target: 'failed',
+                actions: ['notifyFormationFailed', withEvent('noteWanted')],
+              },
+              {
+                guard: ({ event }) => event.wanted.every((container) => container.healthy),
+                target: '#membership.listing',
+                actions: [withEvent('noteWanted'), assign({ formed: true })],
+              },
+              { actions: withEvent('noteWanted') },
+            ],
+          },
+          // One initial member may have been started for a different cluster. Proceed with a quorum: the member list will reveal it.
+          after: { startEtcdMs: { guard: 'hasHealthyQuorum', target: '#membership.listing', actions: assign({ formed: true }) } },
+        },
+      },
+    },
+
+    listing: {
+      meta: labels.listing,
+      invoke: {
+        id: 'listMembers',
+        src: 'listMembers',
+        input: ({ context }) => ({ endpoints: context.endpoints }),
+        onDone: { target: 'judging', actions: [assign({ listed: ({ event }) => event.output }), 'notifyListed', 'decide'] },
+        onError: {
+          target: 'waiting',
+          actions: [
+            'assumeInitialMembers',
+            assign({
+              step: ({ event }) => ({ kind: 'wait', why: `no etcd member returned the member list: ${reasonOf(event.error)}` }),
+            }),
+          ],
+        },
+      },
+      after: {
+        membershipCallMs: {
+          target: 'waiting',
+          actions: [
+            'assumeInitialMembers',
+            assign({
+              step: { kind: 'wait', why: `no etcd member returned the member list within ${limits.membershipCallMs / 1_000} s` },
+            }),
+          ],
+        },
+      },
+    },
+
+    judging: {
+      always: [
+        { guard: 'isComplete', target: 'whole' },
+        { guard: 'isRemoving', target: 'removing' },
+        { guard: 'isAdding', target: 'adding' },
+        { guard: 'isStarting', target: 'starting' },
+        { guard: 'isPromoting', target: 'promoting' },
+        { guard: 'isReplacing', target: 'replacing' },
+        { guard: 'isPartial', target: 'incomplete' },
+        { target: 'waiting' },
+      ],
+    },
+
+    removing: {
+      meta: labels.removing,
+      entry: ['reportMembershipStep', { type: 'notify', params: { type: 'membership.changing' } }],
+      invoke: {
+        id: 'removeMember',
+        src: 'removeMember',
+        input: ({ context }) => ({ endpoints: context.endpoints, memberId: stepOf(context, 'remove').memberId }),
+        onDone: 'listing',
+        onError: { target: 'waiting', actions: assign({ step: ({ event }) => refused('removed', event.error) }) },
+      },
+      after: { membershipCallMs: 'listing' },
+    },
+    adding: {
+      meta: labels.adding,
+      entry: ['reportMembershipStep', { type: 'notify', params: { type: 'membership.changing' } }],
+      invoke: {
+        id: 'addLearner',
+        src: 'addLearner',
+        input: ({ context }) => ({ endpoints: context.endpoints, peerUrl: stepOf(context, 'add').peerUrl }),
+        onDone: 'listing',
+        onError: { target: 'waiting', actions: assign({ step: ({ event }) => refused('added', event.error) }) },
+      },
+      after: { membershipCallMs: 'listing' },
+    },
+    starting: {
+      meta: labels.starting,
+      entry: ['reportMembershipStep', 'requestMemberStart'],
+      on: relistOnChange,
+      after: { startEtcdMs: 'listing' },
+    },
+    replacing: {
+      meta: labels.replacing,
+      entry: ['reportMembershipStep', 'requestReplacement'],
+      on: relistOnChange,
+      after: { membershipCallMs: 'listing' },
+    },
+    promoting: {
+      meta: labels.promoting,
+      entry: 'reportMembershipStep',
+      invoke: {
+        id: 'promoteMember',
+        src: 'promoteMember',
+        input: ({ context }) => ({ endpoints: context.endpoints, memberId: stepOf(context, 'promote').memberId }),
+        onDone: 'listing',
+        onError: { target: 'waiting', actions: assign({ step: ({ event }) => refused('promoted', event.error) }) },
+      },
+      after: { membershipCallMs: 'listing' },
+    },
+
+    waiting: {
+      meta: labels.waiting,
+      description: 'etcd or a container is not ready for the next step. This is normal.',
+      entry: [{ type: 'notify', params: { type: 'membership.changing' } }, 'reportMembershipStep'],
+      on: relistOnChange,
+      after: { membershipWaitMs: 'listing' },
+    },
+
+    incomplete: {
+      meta: labels.incomplete,
+      description: 'All running containers are voters, but some containers are missing.',
+      entry: { type: 'notify', params: { type: 'membership.changing' } },
+      on: relistOnChange,
+    },
+
+    whole: {
+      meta: labels.whole,
+      entry: [{ type: 'notify', params: ({ context }) => ({ type: 'membership.whole', voters: context.listed.length }) }, 'clearReported'],
+      on: relistOnChange,
+      after: { membersAuditMs: 'listing' },
+    },
+  },
+});
+
+/** The step that `judging` has routed to the current state. */
+function stepOf<Kind extends MembershipStep['kind']>({ step }: MembershipContext, kind: Kind): Extract<MembershipStep, { kind: Kind }> {
+  return required(step.kind === kind ? (step as Extract<MembershipStep, { kind: Kind }>) : null, `a ${kind} step`);
+}
+
+function refused(what: string, error: unknown): MembershipStep {
+  return { kind: 'wait', why: `etcd has not ${what} a member yet: ${reasonOf(error)}` };
+}
+
+/** The initial members that are still wanted, at the address that they were started with. */
+function remaining({ initialMembers }: MembershipContext, wanted: readonly WantedMember[]): readonly WantedMember[] {
+  return wanted.filter((now) => initialMembers.some(({ taskId, address }) => taskId === now.taskId && address === now.address));
+}
+
+function eventOf(step: MembershipStep): RegentEvent | null {
+  switch (step.kind) {
+    case 'remove':
+      return createEvent('member.removing', { memberId: step.memberId, reason: step.why });
+    case 'add':
+      return createEvent('member.adding', { taskId: step.taskId });
+    case 'start':
+      return createEvent('member.starting', { taskId: step.taskId });
+    case 'promote':
+      return createEvent('member.promoting', { taskId: step.taskId });
+    case 'replace':
+      return createEvent('member.replacing', { taskId: step.taskId, reason: step.why });
+    case 'wait':
+      return createEvent('member.change_deferred', { reason: step.why });
+    case 'none':
+      return null;
+  }
+}

@@ -1,0 +1,48 @@
+/**
+ * The step of a planned move in which the gateways finish their requests in flight. The old Jupyter keeps its serving lease meanwhile, and
+ * fencing starts afterwards. If its container turns out to have failed, closing the route again cancels the drain.
+ */
+import { not } from 'xstate';
+import { createEvent } from '../../domain/events/catalog.ts';
+import { limits } from '../shared/limits.ts';
+import { reportError, reportTimeout } from '../shared/report.ts';
+import { gatewayLabels as labels } from '../shared/labels.ts';
+import { gateway, oldHostOf, type GatewayContext } from './setup.ts';
+
+const cancel = {
+  target: '#gateway.closing',
+  actions: {
+    type: 'report',
+    params: ({ context }: { context: GatewayContext }) => createEvent('route.drain_cancelled', { taskId: oldHostOf(context).taskId }),
+  },
+} as const;
+
+export const draining = gateway.createStateConfig({
+  meta: labels.lettingGo,
+  description: 'The gateways hold new requests and finish those in flight.',
+  always: { guard: not('hasHost'), target: 'closing' },
+  invoke: {
+    id: 'gatewaysDrain',
+    src: 'gatewaysFollow',
+    input: ({ context }) => ({ epoch: context.route.epoch }),
+    onDone: 'ending',
+    onError: { target: 'ending', actions: reportError('route.drain_failed') },
+  },
+  after: { gatewayFollowMs: { target: 'ending', actions: reportTimeout('route.drain_failed') } },
+  initial: 'waiting',
+  states: {
+    waiting: { description: 'Idle gateways confirm before a probe is needed.', after: { drainProbeAfterMs: 'probing' } },
+    probing: {
+      description: 'Requests to a frozen or partitioned container never finish.',
+      invoke: {
+        id: 'probeFollower',
+        src: 'probeFollower',
+        input: ({ context }) => ({ node: oldHostOf(context), timeoutMs: limits.drainProbeMs }),
+        onDone: [{ guard: ({ event }) => event.output, target: 'finishing' }, cancel],
+        onError: cancel,
+      },
+      after: { drainProbeMs: cancel },
+    },
+    finishing: {},
+  },
+});

@@ -1,0 +1,268 @@
+/**
+ * Moves Jupyter to the leader. This chart runs in the daemon and is not the gateway (src/gateway): it writes the route that the gateways
+ * follow, and keeps the id `gateway` because that is released.
+ *
+ * It closes the route, waits for the gateways to disconnect, stops or fences the old Jupyter and grants the serving lease. It then starts
+ * the new Jupyter and opens the route under the next epoch. Each step follows from the stored epoch, so another daemon can resume at any
+ * point.
+ */
+import { assign } from 'xstate';
+import { createEvent } from '../../domain/events/catalog.ts';
+import { retryState } from '../shared/delays.ts';
+import { draining } from './draining.ts';
+import { ending } from './fencing.state.ts';
+import { gateway, initialContext, isPlannedMove, leaderOf, onLeaderChange, routeActorIds, routedNodeOf } from './setup.ts';
+import { limits } from '../shared/limits.ts';
+import { withEvent } from '../shared/params.ts';
+import { reportError, reportTimeout, timedOut } from '../shared/report.ts';
+import { reasonOf } from '../shared/slots.ts';
+import { gatewayLabels as labels } from '../shared/labels.ts';
+
+export const gatewayMachine = gateway.createMachine({
+  id: 'gateway',
+  context: ({ input }) => initialContext(input),
+  initial: 'recovering',
+  on: {
+    'leader.changed': { actions: withEvent('noteLeader') },
+    'container.gone': { actions: withEvent('noteGone') },
+    'load.changed': { actions: assign({ hasLoadChanged: true }) },
+    'roster.changed': { actions: assign({ roster: ({ event }) => event.roster }) },
+  },
+  states: {
+    recovering: {
+      description: 'An open route of the previous daemon stays open. A gateway may not have seen a closed one yet.',
+      always: [{ guard: 'isRouteOpen', target: 'open' }, { target: 'ending' }],
+    },
+
+    open: {
+      tags: 'routeOpen',
+      meta: labels.open,
+      entry: ['notifyRouteOpen', 'settleFailures'],
+      initial: 'looking',
+      states: {
+        looking: {
+          description: 'Detects an exit that was missed during a daemon restart or a broken connection.',
+          invoke: {
+            id: 'lookAtJupyter',
+            src: 'lookAtJupyter',
+            input: ({ context }) => ({ node: routedNodeOf(context) }),
+            onDone: [
+              { guard: ({ event }) => event.output === 'down', target: '#gateway.closing', actions: 'reportJupyterDown' },
+              { guard: withEvent('isResponsiveAgain'), target: 'pausing', actions: ['noteAnswer', 'notifyRouteOpen'] },
+              { guard: ({ event }) => event.output === 'answers', target: 'pausing', actions: 'noteAnswer' },
+              { target: 'pausing', actions: 'countMissedProbe' },
+            ],
+            onError: { target: 'pausing', actions: 'countMissedProbe' },
+          },
+          after: { jupyterProbeMs: { target: 'pausing', actions: 'countMissedProbe' } },
+        },
+        pausing: {
+          always: [
+            {
+              guard: ({ context }) => context.silences >= limits.jupyterMissesToRestart,
+              target: '#gateway.closing',
+              actions: 'reportJupyterDown',
+            },
+            { guard: 'isUnresponsive', target: 'silent' },
+          ],
+          after: { jupyterProbeEveryMs: 'looking' },
+        },
+        silent: {
+          meta: labels.silent,
+          description: 'Jupyter may only be busy, so it is probed again before it is restarted.',
+          entry: 'notifyUnresponsive',
+          after: { jupyterProbeEveryMs: 'looking' },
+        },
+      },
+      on: {
+        'leader.changed': [
+          { guard: withEvent('isLeaderElsewhere'), target: 'closing', actions: withEvent('noteLeader') },
+          { actions: withEvent('noteLeader') },
+        ],
+        'container.gone': [
+          { guard: withEvent('isRoutedContainerGone'), target: 'closing', actions: withEvent('noteGone') },
+          { actions: withEvent('noteGone') },
+        ],
+        'jupyter.died': { guard: withEvent('isRoutedJupyterDead'), target: 'closing' },
+        'load.changed': {},
+        'etcd.died': { actions: assign({ suspect: ({ event }) => event.taskId }) },
+      },
+    },
+
+    closing: {
+      tags: 'writingRoute',
+      meta: labels.closing,
+      invoke: {
+        id: routeActorIds.closeRoute,
+        src: 'closeRoute',
+        input: ({ context }) => ({ expected: context.route, drain: isPlannedMove(context) }),
+        onDone: [
+          { guard: ({ event }) => 'drain' in event.output, target: 'draining', actions: assign({ route: ({ event }) => event.output }) },
+          { target: 'ending', actions: assign({ route: ({ event }) => event.output }) },
+        ],
+        onError: { target: 'doubting', actions: reportError('route.close_failed') },
+      },
+      after: { storeMs: { target: 'doubting', actions: reportTimeout('route.close_failed') } },
+    },
+
+    draining,
+
+    doubting: {
+      tags: 'writingRoute',
+      meta: labels.closing,
+      description: 'A failed write may have been applied, so the route is read before the next write.',
+      initial: 'pausing',
+      states: {
+        pausing: retryState('reading'),
+        reading: {
+          invoke: {
+            id: routeActorIds.readRoute,
+            src: 'readRoute',
+            input: {},
+            onDone: [
+              {
+                guard: ({ event }) => event.output.container === null,
+                target: '#gateway.ending',
+                actions: assign({ route: ({ event }) => event.output }),
+              },
+              { target: '#gateway.checking', actions: assign({ route: ({ event }) => event.output }) },
+            ],
+            onError: { target: 'pausing', actions: reportError('route.read_failed') },
+          },
+          after: { storeMs: { target: 'pausing', actions: reportTimeout('route.read_failed') } },
+        },
+      },
+    },
+
+    ending,
+
+    starting: {
+      tags: 'startingJupyter',
+      meta: labels.starting,
+      entry: ['countAttempt', assign({ host: ({ context }) => context.leader })],
+      invoke: {
+        id: 'startJupyter',
+        src: 'startJupyter',
+        input: ({ context }) => ({ node: leaderOf(context), roster: context.roster }),
+        onDone: 'opening',
+        onError: { target: 'asking', actions: { type: 'reportStartFailure', params: ({ event }) => reasonOf(event.error) } },
+      },
+      on: {
+        ...onLeaderChange('ending'),
+        'jupyter.died': {
+          guard: withEvent('isLeaderJupyterDead'),
+          target: 'asking',
+          actions: { type: 'reportStartFailure', params: 'it exited during startup' },
+        },
+      },
+      after: { startJupyterMs: { target: 'asking', actions: { type: 'reportStartFailure', params: timedOut } } },
+    },
+    asking: {
+      tags: 'startingJupyter',
+      meta: labels.starting,
+      description: "Reads Jupyter's log and checks the storage to find the cause.",
+      invoke: {
+        id: 'explainJupyter',
+        src: 'explainJupyter',
+        input: ({ context }) => ({ node: leaderOf(context) }),
+        onDone: { target: 'startingAgain', actions: { type: 'noteFailure', params: ({ event }) => ({ failure: event.output }) } },
+        onError: {
+          target: 'startingAgain',
+          actions: {
+            type: 'noteFailure',
+            params: ({ event }) => ({ failure: { isStorage: false, words: `its log could not be read: ${reasonOf(event.error)}` } }),
+          },
+        },
+      },
+      on: onLeaderChange('ending'),
+      after: {
+        explainJupyterMs: {
+          target: 'startingAgain',
+          actions: { type: 'noteFailure', params: { failure: { isStorage: false, words: 'its log could not be read in time' } } },
+        },
+      },
+    },
+    startingAgain: {
+      ...retryState([{ guard: 'canTryAgain', target: 'starting' }, { target: 'failing' }], labels.starting),
+      tags: 'startingJupyter',
+      on: onLeaderChange('ending'),
+    },
+
+    failing: {
+      tags: 'startingJupyter',
+      description: 'Jupyter does not start on the leader. A local failure is distinguished from a general one without killing a container.',
+      entry: 'noteRound',
+      initial: 'deciding',
+      on: onLeaderChange('ending'),
+      states: {
+        deciding: {
+          always: [
+            { guard: 'isStorageFailure', target: 'forWantOfStorage' },
+            { guard: 'hasFailedElsewhere', target: 'everywhere' },
+            { target: 'handingOver' },
+          ],
+        },
+        handingOver: {
+          meta: labels.handingOver,
+          description: 'Transfers the leadership to try Jupyter in another container.',
+          entry: { type: 'reportJupyterFailing', params: { code: 'jupyter.relocating' } },
+          invoke: {
+            id: 'handOver',
+            src: 'handOver',
+            input: ({ context }) => ({ leader: leaderOf(context), avoid: [] }),
+            onDone: 'here',
+            onError: { target: 'here', actions: reportError('leader.transfer_failed') },
+          },
+          after: { handOverMs: { target: 'here', actions: reportTimeout('leader.transfer_failed') } },
+        },
+        here: {
+          meta: labels.failingHere,
+          description: 'Retries in the same container until another one leads.',
+          after: { jupyterBackoff: '#gateway.starting' },
+        },
+        everywhere: {
+          meta: labels.failingEverywhere,
+          description: 'Jupyter failed in several containers, so none is replaced. Retries with backoff.',
+          entry: { type: 'reportJupyterFailing', params: { code: 'jupyter.failing' } },
+          after: { jupyterBackoff: '#gateway.starting' },
+        },
+        forWantOfStorage: {
+          meta: labels.failingForStorage,
+          description: 'The notebook user cannot use the shared storage, which affects all containers.',
+          entry: { type: 'report', params: ({ context }) => createEvent('jupyter.storage_unusable', { reason: context.failure.words }) },
+          after: { jupyterBackoff: '#gateway.starting' },
+        },
+      },
+    },
+
+    opening: {
+      tags: 'writingRoute',
+      meta: labels.opening,
+      invoke: {
+        id: routeActorIds.openRoute,
+        src: 'openRoute',
+        input: ({ context }) => ({ expected: context.route, target: leaderOf(context) }),
+        onDone: {
+          target: 'checking',
+          actions: [
+            assign({ route: ({ event }) => event.output }),
+            {
+              type: 'report',
+              params: ({ event }) => createEvent('route.opened', { taskId: event.output.container, epoch: event.output.epoch }),
+            },
+          ],
+        },
+        onError: { target: 'doubting', actions: reportError('route.open_failed') },
+      },
+      // A leader change or a lost container does not interrupt this write. It is handled once the outcome of the write is known.
+      after: { storeMs: { target: 'doubting', actions: reportTimeout('route.open_failed') } },
+    },
+    checking: {
+      always: [
+        { guard: ({ context }) => context.leader === null, target: 'closing' },
+        { guard: ({ context }) => context.leader?.taskId !== context.route.container, target: 'closing' },
+        { target: 'open' },
+      ],
+    },
+  },
+});

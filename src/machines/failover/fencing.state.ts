@@ -1,0 +1,43 @@
+/** The step between a closed route and the next Jupyter. Its four regions run in parallel, so a failover waits only for the slowest. */
+import { and, assign, not, stateIn } from 'xstate';
+import { retryState } from '../shared/delays.ts';
+import { grantLease, leaseExpiry } from './serving-lease.region.ts';
+import { gateway } from './setup.ts';
+import { reportError, reportTimeout } from '../shared/report.ts';
+import { gatewayLabels as labels } from '../shared/labels.ts';
+import { stopJupyter } from './stop-jupyter.region.ts';
+
+/** Waits until every gateway has confirmed the closed route. */
+const gateways = gateway.createStateConfig({
+  initial: 'lettingGo',
+  states: {
+    lettingGo: {
+      meta: labels.lettingGo,
+      invoke: {
+        id: 'gatewaysFollow',
+        src: 'gatewaysFollow',
+        input: ({ context }) => ({ epoch: context.route.epoch }),
+        onDone: 'followed',
+        onError: { target: 'lettingGoAgain', actions: reportError('route.gateway_pending') },
+      },
+      after: { gatewayFollowMs: { target: 'lettingGoAgain', actions: reportTimeout('route.gateway_pending') } },
+    },
+    lettingGoAgain: retryState('lettingGo', labels.lettingGo),
+    followed: { meta: labels.followed },
+  },
+});
+
+export const ending = gateway.createStateConfig({
+  meta: labels.ending,
+  description:
+    'A new Jupyter starts only after the gateways have disconnected, the old Jupyter has stopped, and etcd has stored the serving ' +
+    'lease.',
+  type: 'parallel',
+  entry: ['notifyRouteClosed', assign({ attempts: 0, silences: 0 })],
+  exit: assign({ attempts: 0, silences: 0 }),
+  always: {
+    guard: and([not('hasHost'), not('hasUnseen'), 'hasServingLease', stateIn({ ending: { gateways: 'followed', right: 'given' } })]),
+    target: 'starting',
+  },
+  states: { gateways, jupyter: stopJupyter, right: grantLease, expiry: leaseExpiry },
+});

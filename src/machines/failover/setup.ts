@@ -1,0 +1,257 @@
+/** The context of the gateway's statechart, its actors, actions and guards. */
+import { assign, enqueueActions, sendParent, setup } from 'xstate';
+import { backoffMs } from '../../domain/backoff.ts';
+import { createEvent, type RegentEvent } from '../../domain/events/catalog.ts';
+import { hostOf, type JupyterRoute, type OpenRoute } from '../../domain/jupyter/jupyter-route.ts';
+import type { Roster } from '../../domain/jupyter/kernel-lease.ts';
+import type { JupyterStopResult, JupyterFailure, JupyterProbeResult, ReachableNode } from '../../domain/mesos/observations.ts';
+import { delaysOf } from '../shared/delays.ts';
+import type { ClusterToGateway, GatewayToCluster } from '../shared/events.ts';
+import { limits } from '../shared/limits.ts';
+import { required, withEvent, type EventOf } from '../shared/params.ts';
+import { reported } from '../shared/report.ts';
+import { promiseSlot } from '../shared/slots.ts';
+import type { StateMeta } from '../shared/labels.ts';
+
+export interface GatewayInput {
+  readonly route: JupyterRoute;
+}
+
+export interface GatewayContext {
+  route: JupyterRoute;
+  /** The etcd leader, which should host Jupyter. `null` while no leader is known. */
+  leader: ReachableNode | null;
+  /** The container in which a Jupyter may be running. That Jupyter must stop or be fenced before another one starts. */
+  host: ReachableNode | null;
+  /** The task id in the latest write of the serving lease, which may still be in flight. `null` if that write grants it to no container. */
+  holder: string | null;
+  /** Whether an earlier daemon may have started a Jupyter that the route does not name. If so, its serving lease must expire first. */
+  hasUnseen: boolean;
+  /** The task id of a leader whose etcd has died since its Jupyter last answered a probe. Its route is closed without a drain. */
+  suspect: string | null;
+  /** Consecutive attempts to start or to stop Jupyter in the same container. */
+  attempts: number;
+  /** Consecutive unanswered probes: of the routed Jupyter in `open`, and of the old Jupyter's container in `ending`. */
+  silences: number;
+  /** Task ids of the containers in which Jupyter has failed to start since the route was last open. */
+  failedOn: readonly string[];
+  /** Whether an overload has begun or ended since the route was last open. It may then explain those failures. */
+  hasLoadChanged: boolean;
+  /** The cause of the latest failure to start. */
+  failure: JupyterFailure;
+  /** Failed rounds of start attempts since the route was last open. It determines the backoff. */
+  rounds: number;
+  /** The roster to pass to the next Jupyter when it starts. */
+  roster: Roster | null;
+}
+
+type On<Type extends ClusterToGateway['type']> = EventOf<ClusterToGateway, Type>;
+
+const noFailure: JupyterFailure = { isStorage: false, words: '' };
+
+export function initialContext({ route }: GatewayInput): GatewayContext {
+  return {
+    route,
+    leader: null,
+    host: hostNode(route),
+    holder: null,
+    hasUnseen: true,
+    suspect: null,
+    attempts: 0,
+    silences: 0,
+    failedOn: [],
+    hasLoadChanged: false,
+    failure: noFailure,
+    rounds: 0,
+    roster: null,
+  };
+}
+
+/** The next holder of the serving lease: the leader, or `null` while the old Jupyter may still be running in that same container. */
+export function nextHolderOf({ leader, host }: Pick<GatewayContext, 'leader' | 'host'>): string | null {
+  return leader === null || leader.taskId === host?.taskId ? null : leader.taskId;
+}
+
+/** Whether the leadership has left the routed container and that container is not known to have failed. */
+export function isPlannedMove(context: GatewayContext): boolean {
+  const { route, host, suspect } = context;
+  return route.container !== null && host !== null && host.taskId !== suspect && nextHolderOf(context) !== null;
+}
+
+/** The backoff before the next round of attempts to start Jupyter. */
+export function jupyterBackoffMs({ rounds }: GatewayContext): number {
+  return backoffMs(rounds, 1, { firstMs: limits.jupyterBackoffMs, maxMs: limits.jupyterBackoffMaxMs });
+}
+
+/** The ids under which the route's actors are invoked. They are released, in the inspector's actor names and event types. */
+export const routeActorIds = { closeRoute: 'closeExposure', readRoute: 'readExposure', openRoute: 'openExposure' } as const;
+
+export const gateway = setup({
+  types: {
+    input: {} as GatewayInput,
+    context: {} as GatewayContext,
+    events: {} as ClusterToGateway,
+    meta: {} as StateMeta,
+    tags: {} as 'routeOpen' | 'writingRoute' | 'startingJupyter',
+  },
+  actors: {
+    closeRoute: promiseSlot<JupyterRoute, { expected: JupyterRoute; drain: boolean }>('closeRoute'),
+    readRoute: promiseSlot<JupyterRoute, Record<string, never>>('readRoute'),
+    openRoute: promiseSlot<OpenRoute, { expected: JupyterRoute; target: ReachableNode }>('openRoute'),
+    gatewaysFollow: promiseSlot<void, { epoch: number }>('gatewaysFollow'),
+    /** Whether the container's etcd member responds and follows another leader. */
+    probeFollower: promiseSlot<boolean, { node: ReachableNode; timeoutMs: number }>('probeFollower'),
+    /** Whether a standby revoked the container's serving lease. If so, it resolves when that lease has expired. */
+    awaitEarlyFence: promiseSlot<boolean, { node: ReachableNode | null }>('awaitEarlyFence'),
+    giveRight: promiseSlot<string | null, { leader: ReachableNode; holder: string | null }>('giveRight'),
+    startJupyter: promiseSlot<void, { node: ReachableNode; roster: Roster | null }>('startJupyter'),
+    stopJupyter: promiseSlot<JupyterStopResult, { node: ReachableNode }>('stopJupyter'),
+    lookAtJupyter: promiseSlot<JupyterProbeResult, { node: ReachableNode }>('lookAtJupyter'),
+    explainJupyter: promiseSlot<JupyterFailure, { node: ReachableNode }>('explainJupyter'),
+    handOver: promiseSlot<void, { leader: ReachableNode; avoid: readonly string[] }>('handOver'),
+  },
+  actions: {
+    report: sendParent((_, event: RegentEvent) => reported(event)),
+    noteLeader: assign(({ context }, { leader }: On<'leader.changed'>) =>
+      leader?.taskId === context.leader?.taskId ? {} : { leader, attempts: 0 },
+    ),
+    noteGone: assign(({ context }, { taskId }: On<'container.gone'>) => ({
+      host: context.host?.taskId === taskId ? null : context.host,
+      leader: context.leader?.taskId === taskId ? null : context.leader,
+    })),
+    /**
+     * Clears `hasUnseen` if `found`, the lease holder at this daemon's first read, is `null` or a container that is already accounted for.
+     */
+    noteFirstHolder: assign(({ context }, found: string | null) => {
+      const known = [null, context.holder, hostOf(context.route)?.container];
+      return { hasUnseen: context.hasUnseen && !known.includes(found) };
+    }),
+    clearOldJupyter: assign({ host: null, hasUnseen: false }),
+    countAttempt: assign({ attempts: ({ context }) => context.attempts + 1 }),
+    noteAnswer: assign({ silences: 0, suspect: null }),
+    countMissedProbe: assign({ silences: ({ context }) => context.silences + 1 }),
+    notifyRouteOpen: sendParent(({ context }): GatewayToCluster => ({
+      type: 'service.exposed',
+      taskId: routedNodeOf(context).taskId,
+      epoch: context.route.epoch,
+    })),
+    notifyUnresponsive: sendParent(({ context }): GatewayToCluster => ({
+      type: 'service.silent',
+      taskId: routedNodeOf(context).taskId,
+    })),
+    notifyRouteClosed: sendParent(({ context }): GatewayToCluster => ({ type: 'service.withdrawn', epoch: context.route.epoch })),
+    reportLeaseExpired: sendParent(({ context }) => reported(createEvent('jupyter.lease_expired', { taskId: oldHostOf(context).taskId }))),
+    reportStopFailure: sendParent(({ context }, reason: string) =>
+      reported(createEvent('jupyter.stop_failed', { taskId: oldHostOf(context).taskId, reason })),
+    ),
+    reportStartFailure: sendParent(({ context }, reason: string) =>
+      reported(createEvent('jupyter.start_failed', { taskId: leaderOf(context).taskId, reason })),
+    ),
+    reportJupyterDown: sendParent(({ context }) => reported(createEvent('jupyter.down', { taskId: routedNodeOf(context).taskId }))),
+    reportJupyterFailing: sendParent(({ context }, { code }: { code: 'jupyter.relocating' | 'jupyter.failing' }) =>
+      reported(createEvent(code, { taskIds: context.failedOn, reason: context.failure.words })),
+    ),
+    condemnHost: sendParent(({ context }): GatewayToCluster => ({
+      type: 'service.condemn',
+      taskId: oldHostOf(context).taskId,
+      why:
+        context.silences >= limits.stopProbeFailures
+          ? 'it is unresponsive, and its Jupyter may still be running'
+          : 'its Jupyter cannot be stopped',
+    })),
+    noteFailure: assign((_, { failure }: { failure: JupyterFailure }) => ({ failure })),
+    /**
+     * Records a failed round of start attempts; each later round has only one attempt. A storage failure is not held against the container.
+     * Every `jupyterRounds` rounds the other containers' failures are forgotten, because Jupyter may start there by now.
+     */
+    noteRound: assign(({ context }) => {
+      const rounds = context.rounds + 1;
+      const before = rounds % limits.jupyterRounds === 0 ? [] : context.failedOn;
+      return {
+        rounds,
+        attempts: limits.jupyterAttempts - 1,
+        failedOn:
+          context.failure.isStorage || context.leader === null ? context.failedOn : [...new Set([...before, context.leader.taskId])],
+      };
+    }),
+    /**
+     * Resets the failure state when the route opens. If Jupyter failed to start in exactly one container, and that is not the routed one,
+     * that container is faulty and is evicted, unless the two starts ran under different loads.
+     */
+    settleFailures: enqueueActions(({ context, enqueue }) => {
+      const [failed, ...others] = context.failedOn;
+      if (failed !== undefined && others.length === 0 && failed !== context.route.container && !context.hasLoadChanged) {
+        enqueue.sendParent({
+          type: 'service.condemn',
+          taskId: failed,
+          why: `Jupyter does not start in it, but starts in ${routedNodeOf(context).taskId}: ${context.failure.words}`,
+        } satisfies GatewayToCluster);
+      }
+      enqueue.assign({ failedOn: [], hasLoadChanged: false, failure: noFailure, rounds: 0, silences: 0, attempts: 0, suspect: null });
+    }),
+  },
+  guards: {
+    isRouteOpen: ({ context }) => context.route.container !== null,
+    isUnresponsive: ({ context }) => context.silences >= limits.jupyterMissesToReport,
+    isResponsiveAgain: ({ context }, { output }: { output: JupyterProbeResult }) =>
+      output === 'answers' && context.silences >= limits.jupyterMissesToReport,
+    isRoutedContainerGone: ({ context }, { taskId }: On<'container.gone'>) => taskId === context.route.container,
+    isRoutedJupyterDead: ({ context }, { taskId }: On<'jupyter.died'>) => taskId === context.route.container,
+    isLeaderJupyterDead: ({ context }, { taskId }: On<'jupyter.died'>) => taskId === context.leader?.taskId,
+    isLeaderElsewhere: ({ context }, { leader }: On<'leader.changed'>) => leader !== null && leader.taskId !== context.route.container,
+    isLeaderGone: ({ context }, { taskId }: On<'container.gone'>) => taskId === context.leader?.taskId,
+    isAnotherLeader: ({ context }, { leader }: On<'leader.changed'>) => leader?.taskId !== context.leader?.taskId,
+    hasLeader: ({ context }) => context.leader !== null,
+    hasHost: ({ context }) => context.host !== null,
+    hasUnseen: ({ context }) => context.hasUnseen,
+    hasNextHolder: ({ context }) => nextHolderOf(context) !== null,
+    hasOtherNextHolder: ({ context }) => context.leader !== null && context.holder !== nextHolderOf(context),
+    hasServingLease: ({ context }) => context.leader !== null && context.holder === context.leader.taskId,
+    canTryAgain: ({ context }) => context.attempts < limits.jupyterAttempts,
+    canRetryStop: ({ context }) => context.attempts < limits.stopAttempts,
+    canRetryProbe: ({ context }) => context.silences + 1 < limits.stopProbeFailures,
+    isStorageFailure: ({ context }) => context.failure.isStorage,
+    hasFailedElsewhere: ({ context }) => context.failedOn.some((taskId) => taskId !== context.leader?.taskId),
+  },
+  delays: {
+    ...delaysOf(
+      'drainProbeAfterMs',
+      'drainProbeMs',
+      'explainJupyterMs',
+      'gatewayFollowMs',
+      'gracefulStopMs',
+      'grantLeaseMs',
+      'handOverMs',
+      'jupyterProbeEveryMs',
+      'jupyterProbeMs',
+      'killMs',
+      'leaseExpiryMs',
+      'retryMs',
+      'startJupyterMs',
+      'stopAgainMs',
+      'stopJupyterMs',
+      'storeMs',
+      'unansweredMs',
+    ),
+    jupyterBackoff: ({ context }) => jupyterBackoffMs(context),
+  },
+});
+
+/** The transitions that abandon a step for the current leader, once another container leads or this one is gone. */
+export const onLeaderChange = (target: string) => ({
+  'leader.changed': { guard: withEvent('isAnotherLeader'), target, actions: withEvent('noteLeader') },
+  'container.gone': { guard: withEvent('isLeaderGone'), target, actions: withEvent('noteGone') },
+});
+
+/** The container in which a Jupyter may still be running, even if the route is closed. */
+function hostNode(route: JupyterRoute): ReachableNode | null {
+  const host = hostOf(route);
+  return host === null ? null : { taskId: host.container, address: host.address };
+}
+
+export const leaderOf = ({ leader }: GatewayContext): ReachableNode => required(leader, 'a leader');
+export const oldHostOf = ({ host }: GatewayContext): ReachableNode => required(host, 'the container of the old Jupyter');
+
+export function routedNodeOf({ route }: GatewayContext): ReachableNode {
+  return required(route.container === null ? null : { taskId: route.container, address: route.address }, 'an open route');
+}

@@ -1,0 +1,68 @@
+/**
+ * Decides whether the daemon's host is overloaded. An observer that waits for the CPU or the disk cannot tell a slow container from a
+ * failed one, so its timeouts are stretched, and the cluster chart defers the evictions that rest on them.
+ */
+import { sendParent, setup } from 'xstate';
+import { createEvent, type RegentEvent } from '../../domain/events/catalog.ts';
+import type { Pressure } from '../../domain/monitoring/host-load.ts';
+import { delaysOf } from '../shared/delays.ts';
+import type { LoadChanged, PressureMeasured } from '../shared/events.ts';
+import { loadLabels as labels, type StateMeta } from '../shared/labels.ts';
+import { limits } from '../shared/limits.ts';
+import { withEvent } from '../shared/params.ts';
+import { reported, reportError } from '../shared/report.ts';
+import { callbackSlot } from '../shared/slots.ts';
+
+export const loadMachine = setup({
+  types: { events: {} as PressureMeasured, meta: {} as StateMeta },
+  actors: { watchPressure: callbackSlot<{ everyMs: number }>('watchPressure') },
+  actions: {
+    /** The composition applies the factor to the other statecharts' delays and to the adapters. */
+    stretchTimeouts: (_args, _factor: number) => undefined,
+    notify: sendParent((_, isOverloaded: boolean): LoadChanged => ({ type: 'load.changed', isOverloaded })),
+    report: sendParent((_, event: RegentEvent) => reported(event)),
+    warn: sendParent((_, { resource, waitMsPerS }: Pressure) => reported(createEvent('host.overloaded', { resource, waitMsPerS }))),
+  },
+  guards: { isSevere: (_, { isSevere }: Pressure) => isSevere },
+  delays: delaysOf('overloadHoldMs', 'overloadWarnAgainMs'),
+}).createMachine({
+  id: 'load',
+  invoke: {
+    id: 'watchPressure',
+    src: 'watchPressure',
+    input: { everyMs: limits.loadSampleMs },
+    onError: { actions: reportError('host.load_unknown') },
+  },
+  initial: 'normal',
+  states: {
+    normal: {
+      meta: labels.normal,
+      on: { 'pressure.measured': { guard: withEvent('isSevere'), target: 'overloaded', actions: withEvent('warn') } },
+    },
+    overloaded: {
+      meta: labels.overloaded,
+      entry: [
+        { type: 'stretchTimeouts', params: limits.overloadStretch },
+        { type: 'notify', params: true },
+      ],
+      exit: [
+        { type: 'stretchTimeouts', params: 1 },
+        { type: 'notify', params: false },
+      ],
+      initial: 'holding',
+      states: {
+        holding: {
+          description: 'The overload outlasts the pressure, so that the containers can catch up.',
+          on: { 'pressure.measured': { target: 'holding', reenter: true } },
+          after: { overloadHoldMs: '#load.recovered' },
+        },
+      },
+    },
+    recovered: {
+      meta: labels.normal,
+      description: 'An overload that returns soon is not reported again.',
+      on: { 'pressure.measured': { guard: withEvent('isSevere'), target: 'overloaded' } },
+      after: { overloadWarnAgainMs: 'normal' },
+    },
+  },
+});
