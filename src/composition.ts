@@ -64,7 +64,7 @@ import { clusterMachine } from './machines/cluster/cluster.machine.ts';
 import { containerMachine } from './machines/containers/container.machine.ts';
 import { stretchedDelays } from './machines/shared/delays.ts';
 import { evacuationMachine } from './machines/kernels/evacuation.machine.ts';
-import { gatewayMachine } from './machines/failover/failover.machine.ts';
+import { failoverMachine } from './machines/failover/failover.machine.ts';
 import { jobsMachine } from './machines/jobs/jobs.machine.ts';
 import { leaderWatchMachine } from './machines/etcd/leader-watch.machine.ts';
 import { loadMachine } from './machines/monitoring/load.machine.ts';
@@ -168,8 +168,8 @@ export function composeCluster(ports: Ports, options: CompositionOptions) {
           removeMember: defineRemoveMemberActor(members),
         },
       }),
-      gateway: gatewayMachine.provide({
-        delays: stretchedDelays(gatewayMachine, stretch, [
+      failover: failoverMachine.provide({
+        delays: stretchedDelays(failoverMachine, stretch, [
           'grantLeaseMs',
           'jupyterProbeEveryMs',
           'jupyterProbeMs',

@@ -150,7 +150,7 @@ export function createClusterFacts({
       daemons: [{ ...daemon, leads: snapshot.hasTag('serving') || snapshot.hasTag('paused') }],
       ...(gateways !== undefined && { gateways: gateways() }),
       waits: [
-        ...new Set([snapshot, children.gateway?.getSnapshot()].flatMap((part) => wordsIn(part).flatMap(({ waitsFor }) => waitsFor ?? []))),
+        ...new Set([snapshot, children.failover?.getSnapshot()].flatMap((part) => wordsIn(part).flatMap(({ waitsFor }) => waitsFor ?? []))),
       ],
       blockers,
       waitingFor: [

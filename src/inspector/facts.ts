@@ -45,7 +45,7 @@ export interface ClusterFacts {
   readonly daemons: readonly DaemonFacts[];
   /** The result of probing each gateway as a client would. Absent if gateways are not probed. */
   readonly gateways?: readonly GatewayFacts[];
-  /** What the cluster's and the gateway's statecharts wait for, from their state labels. Each item completes "waiting for …". */
+  /** What the cluster and failover statecharts wait for, from their state labels. Each item completes "waiting for …". */
   readonly waits?: readonly string[];
   /** One message for each unresponsive member, resource shortage and etcd alarm. */
   readonly waitingFor: readonly string[];

@@ -29,7 +29,7 @@ export function waitsOf(snapshot: ClusterSnapshot, nameOf: (slot: number) => str
   const session = children.mesosSession?.getSnapshot();
   const membership = children.membership?.getSnapshot();
   const step = membership?.context.step;
-  const gateway = children.gateway?.getSnapshot();
+  const failover = children.failover?.getSnapshot();
   const all = [
     // Nothing else makes progress without the subscription.
     ...waitsIn('the Mesos subscription', session, session?.context.why),
@@ -38,7 +38,7 @@ export function waitsOf(snapshot: ClusterSnapshot, nameOf: (slot: number) => str
       return waitsIn(nameOf(slot), container, container?.context.why);
     }).flat(),
     ...waitsIn('the etcd membership', membership, step?.kind === 'wait' ? step.why : ''),
-    ...waitsIn('the Jupyter route', gateway, gateway?.context.failure.words),
+    ...waitsIn('the Jupyter route', failover, failover?.context.failure.words),
     // The daemon's own waits mostly follow from the others.
     ...waitsIn('the daemon', snapshot),
   ];

@@ -11,7 +11,7 @@ type ReleasedKeys = Readonly<Record<string, Readonly<Record<string, string>>>>;
 
 export const releasedKeys: Readonly<Record<ShownChart, ReleasedKeys>> = { cluster: {}, container: {}, mesosSession: {} };
 
-const releasedActors: Readonly<Record<string, string>> = {};
+const releasedActors: Readonly<Record<string, string>> = { failover: 'gateway' };
 
 /** The released name of one of the cluster chart's child actors. */
 export const releasedActor = (id: string): string => releasedActors[id] ?? id;

@@ -8,7 +8,7 @@ import type { ClusterSnapshot } from '../cluster-facts.ts';
 import { FailoverTracker, type LastSeen } from './tracker.ts';
 
 type StoredCluster = ClusterSnapshot['context']['stored'];
-type GatewayActor = NonNullable<ClusterSnapshot['children']['gateway']>;
+type FailoverActor = NonNullable<ClusterSnapshot['children']['failover']>;
 
 interface Watch {
   readonly now: () => number;
@@ -23,10 +23,10 @@ export function watchFailovers(actor: Actor<typeof clusterMachine>, { now, refus
   const tracker = new FailoverTracker(lastSeen);
   const publish = (failover: Failover | null): void => (failover === null ? undefined : onFailover(failover));
   let loaded: StoredCluster | undefined;
-  let gateway: GatewayActor | undefined;
+  let failover: FailoverActor | undefined;
   let isServed = false;
   const notePhase = (snapshot: ClusterSnapshot, atMs: number): void => {
-    if (!isServed && gateway !== undefined) tracker.notePhase(phaseOf(snapshot, gateway.getSnapshot()), atMs);
+    if (!isServed && failover !== undefined) tracker.notePhase(phaseOf(snapshot, failover.getSnapshot()), atMs);
   };
   actor.on('decision', (event) => publish(tracker.noteEvent(event, now())));
   const next = (snapshot: ClusterSnapshot): void => {
@@ -37,10 +37,10 @@ export function watchFailovers(actor: Actor<typeof clusterMachine>, { now, refus
     const routed = exposed.container ?? '';
     // Gateways hold new requests as soon as another container leads. The route counts as open until those in flight have finished.
     isServed = healthy.includes(routed) && (leader?.taskId ?? routed) === routed && !snapshot.hasTag('jupyterUnresponsive');
-    if (gateway !== snapshot.children.gateway) {
-      gateway = snapshot.children.gateway;
-      // The gateway chart does not report all of its steps to the cluster chart.
-      gateway?.subscribe({ next: () => notePhase(actor.getSnapshot(), now()), error: () => undefined });
+    if (failover !== snapshot.children.failover) {
+      failover = snapshot.children.failover;
+      // The failover chart does not report all of its steps to the cluster chart.
+      failover?.subscribe({ next: () => notePhase(actor.getSnapshot(), now()), error: () => undefined });
     }
     const atMs = now();
     notePhase(snapshot, atMs);
@@ -51,14 +51,14 @@ export function watchFailovers(actor: Actor<typeof clusterMachine>, { now, refus
 }
 
 /** Returns the failover's current phase. Steps overlap, so time counts for the earliest one that is incomplete. */
-function phaseOf({ context: { leader, healthy } }: ClusterSnapshot, gateway: SnapshotFrom<GatewayActor>): FailoverPhase {
-  if (gateway.hasTag('startingJupyter')) return 'jupyter';
-  const { route } = gateway.context;
+function phaseOf({ context: { leader, healthy } }: ClusterSnapshot, failover: SnapshotFrom<FailoverActor>): FailoverPhase {
+  if (failover.hasTag('startingJupyter')) return 'jupyter';
+  const { route } = failover.context;
   // The old leader stays in the context until a poll has failed. A new one is not listed as healthy until the next poll.
   if (leader === null || (leader.taskId === hostOf(route)?.container && !healthy.includes(leader.taskId))) return 'election';
-  if (gateway.hasTag('writingRoute')) return 'route';
+  if (failover.hasTag('writingRoute')) return 'route';
   // With a healthy leader and an open route, it is Jupyter that does not respond.
-  return gateway.hasTag('routeOpen') && route.container === leader.taskId ? 'jupyter' : 'fencing';
+  return failover.hasTag('routeOpen') && route.container === leader.taskId ? 'jupyter' : 'fencing';
 }
 
 /** Returns where Jupyter last ran, or `null`. After a teardown, the route still names its last container, but the hostnames are gone. */

@@ -1,6 +1,7 @@
 /** The Cluster view: agents with their containers, the leader, pending waits and recent events at the selected moment. */
 import { memo, type ReactNode } from 'react';
 import { withContainerLabels } from '../../domain/containers/container-labels.ts';
+import { releasedActor } from '../../domain/monitoring/released-names.ts';
 import { routeIn, type ClusterFacts, type ContainerFacts } from '../facts.ts';
 import type { Json } from '#inspector/feed-format.ts';
 import { clusterAt } from './cluster-at.ts';
@@ -400,7 +401,7 @@ function ControlPlane({ facts, moment }: { readonly facts: ClusterFacts; readonl
       <Part
         tone={unresponsive.length > 0 ? 'bad' : routeIn(facts).container === null ? 'busy' : 'good'}
         title="Gateway"
-        actor="gateway"
+        actor="failover"
         moment={moment}
         state={unresponsive.length > 0 ? 'unresponsive' : routeIn(facts).container === null ? 'closed' : 'open'}
         notes={[
@@ -446,7 +447,9 @@ function Part({
   const track =
     actor === undefined
       ? undefined
-      : [...moment.store.tracks.values()].findLast(({ name, born }) => name === actor && born <= moment.position);
+      : [...moment.store.tracks.values()].findLast(
+          ({ name, born }) => releasedActor(name) === releasedActor(actor) && born <= moment.position,
+        );
   return (
     <div className="part">
       <Mark tone={tone} size={13} />

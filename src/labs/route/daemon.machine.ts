@@ -1,13 +1,13 @@
 /**
- * The routing part of a daemon as a lab node. Once active, it runs the production gateway statechart. That chart's store actors become
+ * The routing part of a daemon as a lab node. Once active, it runs the production failover statechart. That chart's store actors become
  * messages to the infra etcd, and its effects on containers complete when the lab sends `jupyter.done`.
  */
 import { enqueueActions, initialTransition, setup, transition, type AnyMachineSnapshot, type EventObject } from 'xstate';
 import type { JupyterRoute } from '../../domain/jupyter/jupyter-route.ts';
 import { closing, jupyterPort, opening } from '../../domain/jupyter/jupyter-route.ts';
 import type { ReachableNode } from '../../domain/mesos/observations.ts';
-import { gatewayMachine } from '../../machines/failover/failover.machine.ts';
-import { routeActorIds, type GatewayContext as CoreContext } from '../../machines/failover/setup.ts';
+import { failoverMachine } from '../../machines/failover/failover.machine.ts';
+import { routeActorIds, type FailoverContext as CoreContext } from '../../machines/failover/setup.ts';
 import { runningTimers } from '../engine/world.ts';
 import { containersId } from './containers.machine.ts';
 import { speech, type RouteMessage, type MessageOf, type Outcome } from './messages.ts';
@@ -15,7 +15,7 @@ import { servingSteps } from './rules.ts';
 
 const noop = (): undefined => undefined;
 /** The lab has no cluster statechart, so notifications to it are no-ops. `toOutcome` extracts the log messages from the transition. */
-const core = gatewayMachine.provide({
+const core = failoverMachine.provide({
   actions: {
     report: noop,
     notifyRouteOpen: noop,
@@ -30,7 +30,7 @@ const core = gatewayMachine.provide({
   },
 });
 
-/** The gateway statechart's state without its actors, which the lab models as messages. */
+/** The failover statechart's state without its actors, which the lab models as messages. */
 export interface Core {
   readonly value: AnyMachineSnapshot['value'];
   readonly context: CoreContext;
@@ -122,7 +122,7 @@ const pendingRequestIn = (at: Pick<Core, 'value'>): Slot | null =>
 
 type Transition = readonly [AnyMachineSnapshot, readonly Action[]];
 
-/** Converts a transition of the gateway statechart into this node's new context, requests and log messages. */
+/** Converts a transition of the failover statechart into this node's new context, requests and log messages. */
 function toOutcome(context: DaemonContext, [snapshot, actions]: Transition, isAnswer: boolean): Outcome<DaemonContext> {
   const { id, store } = context;
   const asked = actions.flatMap(({ type, params }) =>

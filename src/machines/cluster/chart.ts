@@ -82,7 +82,7 @@ export const chart = cluster.extend({
   },
 });
 
-export const leadershipActions = ['sendRoles', 'sendLeaderToGateway', 'updateRollout'] as const;
+export const leadershipActions = ['sendRoles', 'sendLeaderToFailover', 'updateRollout'] as const;
 
 /** Builds the transition for an error in a child actor, which is a bug: the daemon reports it and exits, and its supervisor restarts it. */
 export const exitOnFailure = (actor: string, target = 'deposed') =>

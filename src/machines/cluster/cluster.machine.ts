@@ -108,10 +108,10 @@ export const clusterMachine = chart.createMachine({
           onError: exitOnFailure('membership'),
         },
         {
-          id: 'gateway',
-          src: 'gateway',
+          id: 'failover',
+          src: 'failover',
           input: ({ context }): { route: JupyterRoute } => ({ route: context.stored.route }),
-          onError: exitOnFailure('gateway'),
+          onError: exitOnFailure('failover'),
         },
         { id: 'roster', src: 'roster', onError: exitOnFailure('roster') },
         { id: 'jobs', src: 'jobs', onError: exitOnFailure('jobs') },
@@ -129,11 +129,11 @@ export const clusterMachine = chart.createMachine({
             // First record the report. `trackLaunchFailures` compares it with the previous one, which `noteReport` overwrites.
             withEvent('trackLaunchFailures'),
             withEvent('noteReport'),
-            // Then update the child actors. The gateway chart must have the new roster and the loss before it learns the leader.
+            // Then update the child actors. The failover chart must have the new roster and the loss before it learns the leader.
             'shareRoster',
             'broadcast',
             withEvent('notifyContainerGone'),
-            'sendLeaderToGateway',
+            'sendLeaderToFailover',
             // The remaining actions read the recorded report, and do not depend on each other.
             'grantKills',
             { type: 'notifyRemovedMembers', params: { listed: null } },

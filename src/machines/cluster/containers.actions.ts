@@ -54,9 +54,9 @@ export const containersActions = {
     enqueue.sendTo('snapshots', { type: 'etcd.observed', healthy, voters, isSeeding: isSeeding(reports, healthy, listed) });
   }),
 
-  /** A Jupyter on an agent that is marked gone may still run, so the gateway chart must stop it or wait for its serving lease to expire. */
+  /** A Jupyter on an agent that is marked gone may still run, so the failover chart must stop it or wait for its serving lease to expire. */
   notifyContainerGone: enqueueWith(({ context, enqueue }, { report: { phase, taskId } }: On<'container.changed'>) => {
-    if (phase === 'lost' && !context.markedGone.includes(taskId)) enqueue.sendTo('gateway', { type: 'container.gone', taskId });
+    if (phase === 'lost' && !context.markedGone.includes(taskId)) enqueue.sendTo('failover', { type: 'container.gone', taskId });
   }),
 
   /** Updates the leader watch's voter count from the member list. After a forced new cluster, the survivor alone is a majority. */
@@ -94,8 +94,8 @@ export const containersActions = {
   condemn: enqueueWith(({ context, enqueue }, event: On<'service.condemn' | 'member.replace' | 'container.silent'>) => {
     const target = containerOf(context, event.taskId);
     if (target !== undefined) enqueue.sendTo(target, { type: 'condemn', why: event.why });
-    // No actor owns this container, because it died while no daemon was running. The gateway chart must stop waiting for it.
-    else if (!context.markedGone.includes(event.taskId)) enqueue.sendTo('gateway', { type: 'container.gone', taskId: event.taskId });
+    // No actor owns this container, because it died while no daemon was running. The failover chart must stop waiting for it.
+    else if (!context.markedGone.includes(event.taskId)) enqueue.sendTo('failover', { type: 'container.gone', taskId: event.taskId });
   }),
 
   /** Evicts a leader that the other members follow but the daemon cannot reach. The gateways next to the daemon cannot reach it either. */
@@ -115,16 +115,16 @@ export const containersActions = {
   /** Mesos kills all tasks of a removed framework. This closes the route and makes each container wait for its task to exit. */
   stopWithFramework: enqueueWith(({ context, enqueue }, event: On<'session.removed'>) => {
     const { container } = context.exposed;
-    enqueue.sendTo('gateway', { type: 'leader.changed', leader: null });
-    if (container !== null) enqueue.sendTo('gateway', { type: 'jupyter.died', taskId: container });
+    enqueue.sendTo('failover', { type: 'leader.changed', leader: null });
+    if (container !== null) enqueue.sendTo('failover', { type: 'jupyter.died', taskId: container });
     for (const { slot } of Object.values(context.reports))
       enqueue.sendTo(containerId(slot), { type: 'framework.removed', why: `its framework was removed from Mesos: ${event.why}` });
   }),
 
-  /** Makes the gateway chart close the route, even one that an earlier daemon opened. The routed container must be known to be dead. */
+  /** Makes the failover chart close the route, even one that an earlier daemon opened. The routed container must be known to be dead. */
   closeRouteToDeadHost: cluster.enqueueActions(({ context, enqueue }) => {
     const { container } = context.exposed;
-    if (container !== null) enqueue.sendTo('gateway', { type: 'container.gone', taskId: container });
+    if (container !== null) enqueue.sendTo('failover', { type: 'container.gone', taskId: container });
   }),
 
   /** Clears the hostnames and membership state once every member has died, so that a new etcd cluster can be bootstrapped. */

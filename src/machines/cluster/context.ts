@@ -27,7 +27,7 @@ import type { ContainerInput } from '../containers/container.context.ts';
 import type {
   ContainerToCluster,
   EvacuationToCluster,
-  GatewayToCluster,
+  FailoverToCluster,
   LoadChanged,
   MembershipToCluster,
   RolloutCommand,
@@ -122,7 +122,7 @@ export type ClusterEvent =
   | SessionToCluster
   | WatchToCluster
   | MembershipToCluster
-  | GatewayToCluster
+  | FailoverToCluster
   | StorageToCluster
   | SnapshotsToCluster
   | { type: 'daemon.deposed'; why: string }

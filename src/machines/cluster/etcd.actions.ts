@@ -78,17 +78,17 @@ export const etcdActions = {
     const endpoints = etcdEndpoints(context.reports).filter(({ taskId }) => taskId !== event.taskId);
     if (endpoints.length === 0) return;
     enqueue.emit(reported(createEvent('leader.died', { taskId: event.taskId })));
-    enqueue.sendTo('gateway', { type: 'etcd.died', taskId: event.taskId });
+    enqueue.sendTo('failover', { type: 'etcd.died', taskId: event.taskId });
     enqueue.sendTo('leaderWatch', { type: 'members.changed', endpoints, voters: votersOf(context) });
   }),
 
   /**
-   * Sends the leader to the gateway chart, but only once its container is provisioned. A new daemon provisions every container again, which
+   * Sends the leader to the failover chart, but only once its container is provisioned. A new daemon provisions every container again, which
    * would stop a Jupyter that has started there but is not routed yet.
    */
-  sendLeaderToGateway: cluster.enqueueActions(({ context, enqueue }) => {
+  sendLeaderToFailover: cluster.enqueueActions(({ context, enqueue }) => {
     const report = context.leader === null ? undefined : reportOfTask(context.reports, context.leader.taskId);
     if (report !== undefined && report.address !== null && isProvisioned(report))
-      enqueue.sendTo('gateway', { type: 'leader.changed', leader: { taskId: report.taskId, address: report.address } });
+      enqueue.sendTo('failover', { type: 'leader.changed', leader: { taskId: report.taskId, address: report.address } });
   }),
 };

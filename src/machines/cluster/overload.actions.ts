@@ -22,7 +22,7 @@ export const overloadActions = {
 
   forwardLoad: enqueueWith(({ context, enqueue }, event: On<'load.changed'>) => {
     for (let slot = 0; slot < context.size; slot += 1) enqueue.sendTo(containerId(slot), event);
-    enqueue.sendTo('gateway', event);
+    enqueue.sendTo('failover', event);
     enqueue.sendTo('rollout', event);
   }),
 

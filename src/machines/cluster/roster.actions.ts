@@ -25,12 +25,12 @@ export function rosterOf(context: ClusterContext): Roster {
 }
 
 export const rosterActions = {
-  /** Runs before the gateway learns of a lost container, so that the next Jupyter can replace its kernels at once. */
+  /** Runs before the failover chart learns of a lost container, so that the next Jupyter can replace its kernels at once. */
   shareRoster: cluster.enqueueActions(({ context, enqueue }) => {
     const roster = rosterOf(context);
     if (isSameRoster(roster, context.roster)) return;
     enqueue.assign({ roster });
-    for (const child of ['gateway', 'roster', 'jobs']) enqueue.sendTo(child, { type: 'roster.changed', roster });
+    for (const child of ['failover', 'roster', 'jobs']) enqueue.sendTo(child, { type: 'roster.changed', roster });
   }),
 
   shareRoute: cluster.enqueueActions(({ context, enqueue }) => {

@@ -24,10 +24,10 @@ export const serviceActions = {
 
   /** Closes a route that finished opening after Mesos had removed the framework. */
   closeLateRoute: enqueueWith(({ enqueue }, { taskId }: On<'service.exposed'>) =>
-    enqueue.sendTo('gateway', { type: 'jupyter.died', taskId }),
+    enqueue.sendTo('failover', { type: 'jupyter.died', taskId }),
   ),
 
   notifyJupyterDied: enqueueWith(({ enqueue }, { service, taskId }: On<'container.died'>) => {
-    if (service === 'jupyter') enqueue.sendTo('gateway', { type: 'jupyter.died', taskId });
+    if (service === 'jupyter') enqueue.sendTo('failover', { type: 'jupyter.died', taskId });
   }),
 };

@@ -11,7 +11,7 @@ import { certificatesMachine } from '../containers/certificates.machine.ts';
 import { containerMachine } from '../containers/container.machine.ts';
 import { delaysOf } from '../shared/delays.ts';
 import { evacuationMachine } from '../kernels/evacuation.machine.ts';
-import { gatewayMachine } from '../failover/failover.machine.ts';
+import { failoverMachine } from '../failover/failover.machine.ts';
 import { jobsMachine } from '../jobs/jobs.machine.ts';
 import { leaderWatchMachine } from '../etcd/leader-watch.machine.ts';
 import { loadMachine } from '../monitoring/load.machine.ts';
@@ -43,7 +43,7 @@ export interface Survivors {
 }
 
 /** The child actors that code outside the statechart reads. Each has the id of its source. */
-type ChildId = 'evacuation' | 'gateway' | 'jobs' | 'leaderWatch' | 'load' | 'membership' | 'mesosSession' | 'rollout' | 'snapshots';
+type ChildId = 'evacuation' | 'failover' | 'jobs' | 'leaderWatch' | 'load' | 'membership' | 'mesosSession' | 'rollout' | 'snapshots';
 
 /** The base setup, which types `cluster.assign` and `cluster.enqueueActions`. It defines the actions that take parameters. */
 export const cluster = setup({
@@ -62,7 +62,7 @@ export const cluster = setup({
     leaderWatch: leaderWatchMachine,
     load: loadMachine,
     membership: membershipMachine,
-    gateway: gatewayMachine,
+    failover: failoverMachine,
     storage: storageMachine,
     snapshots: snapshotsMachine,
     rollout: rolloutMachine,

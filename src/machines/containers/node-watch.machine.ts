@@ -18,7 +18,7 @@ export interface NodeWatchInput {
 
 interface NodeWatchContext {
   node: ReachableNode;
-  /** Whether this container may run Jupyter. If so, only the gateway chart starts and stops it. If not, the health check stops it. */
+  /** Whether this container may run Jupyter. If so, only the failover chart starts and stops it. If not, the health check stops it. */
   mayServe: boolean;
   /** Consecutive failed health checks. */
   failures: number;

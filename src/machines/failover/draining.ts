@@ -6,18 +6,18 @@ import { not } from 'xstate';
 import { createEvent } from '../../domain/events/catalog.ts';
 import { limits } from '../shared/limits.ts';
 import { reportError, reportTimeout } from '../shared/report.ts';
-import { gatewayLabels as labels } from '../shared/labels.ts';
-import { gateway, oldHostOf, type GatewayContext } from './setup.ts';
+import { failoverLabels as labels } from '../shared/labels.ts';
+import { failover, oldHostOf, type FailoverContext } from './setup.ts';
 
 const cancel = {
-  target: '#gateway.closing',
+  target: '#failover.closing',
   actions: {
     type: 'report',
-    params: ({ context }: { context: GatewayContext }) => createEvent('route.drain_cancelled', { taskId: oldHostOf(context).taskId }),
+    params: ({ context }: { context: FailoverContext }) => createEvent('route.drain_cancelled', { taskId: oldHostOf(context).taskId }),
   },
 } as const;
 
-export const draining = gateway.createStateConfig({
+export const draining = failover.createStateConfig({
   meta: labels.lettingGo,
   description: 'The gateways hold new requests and finish those in flight.',
   always: { guard: not('hasHost'), target: 'closing' },

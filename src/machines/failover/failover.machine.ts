@@ -1,6 +1,5 @@
 /**
- * Moves Jupyter to the leader. This chart runs in the daemon and is not the gateway (src/gateway): it writes the route that the gateways
- * follow, and keeps the id `gateway` because that is released.
+ * Moves Jupyter to the leader.
  *
  * It closes the route, waits for the gateways to disconnect, stops or fences the old Jupyter and grants the serving lease. It then starts
  * the new Jupyter and opens the route under the next epoch. Each step follows from the stored epoch, so another daemon can resume at any
@@ -11,15 +10,15 @@ import { createEvent } from '../../domain/events/catalog.ts';
 import { retryState } from '../shared/delays.ts';
 import { draining } from './draining.ts';
 import { ending } from './fencing.state.ts';
-import { gateway, initialContext, isPlannedMove, leaderOf, onLeaderChange, routeActorIds, routedNodeOf } from './setup.ts';
+import { failover, initialContext, isPlannedMove, leaderOf, onLeaderChange, routeActorIds, routedNodeOf } from './setup.ts';
 import { limits } from '../shared/limits.ts';
 import { withEvent } from '../shared/params.ts';
 import { reportError, reportTimeout, timedOut } from '../shared/report.ts';
 import { reasonOf } from '../shared/slots.ts';
-import { gatewayLabels as labels } from '../shared/labels.ts';
+import { failoverLabels as labels } from '../shared/labels.ts';
 
-export const gatewayMachine = gateway.createMachine({
-  id: 'gateway',
+export const failoverMachine = failover.createMachine({
+  id: 'failover',
   context: ({ input }) => initialContext(input),
   initial: 'recovering',
   on: {
@@ -47,7 +46,7 @@ export const gatewayMachine = gateway.createMachine({
             src: 'lookAtJupyter',
             input: ({ context }) => ({ node: routedNodeOf(context) }),
             onDone: [
-              { guard: ({ event }) => event.output === 'down', target: '#gateway.closing', actions: 'reportJupyterDown' },
+              { guard: ({ event }) => event.output === 'down', target: '#failover.closing', actions: 'reportJupyterDown' },
               { guard: withEvent('isResponsiveAgain'), target: 'pausing', actions: ['noteAnswer', 'notifyRouteOpen'] },
               { guard: ({ event }) => event.output === 'answers', target: 'pausing', actions: 'noteAnswer' },
               { target: 'pausing', actions: 'countMissedProbe' },
@@ -60,7 +59,7 @@ export const gatewayMachine = gateway.createMachine({
           always: [
             {
               guard: ({ context }) => context.silences >= limits.jupyterMissesToRestart,
-              target: '#gateway.closing',
+              target: '#failover.closing',
               actions: 'reportJupyterDown',
             },
             { guard: 'isUnresponsive', target: 'silent' },
@@ -122,10 +121,10 @@ export const gatewayMachine = gateway.createMachine({
             onDone: [
               {
                 guard: ({ event }) => event.output.container === null,
-                target: '#gateway.ending',
+                target: '#failover.ending',
                 actions: assign({ route: ({ event }) => event.output }),
               },
-              { target: '#gateway.checking', actions: assign({ route: ({ event }) => event.output }) },
+              { target: '#failover.checking', actions: assign({ route: ({ event }) => event.output }) },
             ],
             onError: { target: 'pausing', actions: reportError('route.read_failed') },
           },
@@ -218,19 +217,19 @@ export const gatewayMachine = gateway.createMachine({
         here: {
           meta: labels.failingHere,
           description: 'Retries in the same container until another one leads.',
-          after: { jupyterBackoff: '#gateway.starting' },
+          after: { jupyterBackoff: '#failover.starting' },
         },
         everywhere: {
           meta: labels.failingEverywhere,
           description: 'Jupyter failed in several containers, so none is replaced. Retries with backoff.',
           entry: { type: 'reportJupyterFailing', params: { code: 'jupyter.failing' } },
-          after: { jupyterBackoff: '#gateway.starting' },
+          after: { jupyterBackoff: '#failover.starting' },
         },
         forWantOfStorage: {
           meta: labels.failingForStorage,
           description: 'The notebook user cannot use the shared storage, which affects all containers.',
           entry: { type: 'report', params: ({ context }) => createEvent('jupyter.storage_unusable', { reason: context.failure.words }) },
-          after: { jupyterBackoff: '#gateway.starting' },
+          after: { jupyterBackoff: '#failover.starting' },
         },
       },
     },

@@ -2,13 +2,13 @@
 import { and, assign, not, stateIn } from 'xstate';
 import { retryState } from '../shared/delays.ts';
 import { grantLease, leaseExpiry } from './serving-lease.region.ts';
-import { gateway } from './setup.ts';
+import { failover } from './setup.ts';
 import { reportError, reportTimeout } from '../shared/report.ts';
-import { gatewayLabels as labels } from '../shared/labels.ts';
+import { failoverLabels as labels } from '../shared/labels.ts';
 import { stopJupyter } from './stop-jupyter.region.ts';
 
 /** Waits until every gateway has confirmed the closed route. */
-const gateways = gateway.createStateConfig({
+const gateways = failover.createStateConfig({
   initial: 'lettingGo',
   states: {
     lettingGo: {
@@ -27,7 +27,7 @@ const gateways = gateway.createStateConfig({
   },
 });
 
-export const ending = gateway.createStateConfig({
+export const ending = failover.createStateConfig({
   meta: labels.ending,
   description:
     'A new Jupyter starts only after the gateways have disconnected, the old Jupyter has stopped, and etcd has stored the serving ' +

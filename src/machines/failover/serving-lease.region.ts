@@ -1,11 +1,11 @@
 /** The `right` and `expiry` regions of `ending`: they move the serving lease, and wait until the old one has expired. */
 import { and, assign, not, stateIn } from 'xstate';
 import { retryState } from '../shared/delays.ts';
-import { gateway, leaderOf, nextHolderOf, onLeaderChange } from './setup.ts';
+import { failover, leaderOf, nextHolderOf, onLeaderChange } from './setup.ts';
 import { reportError, reportTimeout } from '../shared/report.ts';
-import { gatewayLabels as labels } from '../shared/labels.ts';
+import { failoverLabels as labels } from '../shared/labels.ts';
 
-export const grantLease = gateway.createStateConfig({
+export const grantLease = failover.createStateConfig({
   initial: 'kept',
   states: {
     kept: {
@@ -43,7 +43,7 @@ export const grantLease = gateway.createStateConfig({
   },
 });
 
-export const leaseExpiry = gateway.createStateConfig({
+export const leaseExpiry = failover.createStateConfig({
   description: 'If the old Jupyter does not confirm that it stopped, the expiry of its serving lease guarantees it.',
   initial: 'standing',
   states: {

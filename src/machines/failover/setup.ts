@@ -1,4 +1,4 @@
-/** The context of the gateway's statechart, its actors, actions and guards. */
+/** The context of the failover statechart, its actors, actions and guards. */
 import { assign, enqueueActions, sendParent, setup } from 'xstate';
 import { backoffMs } from '../../domain/backoff.ts';
 import { createEvent, type RegentEvent } from '../../domain/events/catalog.ts';
@@ -6,18 +6,18 @@ import { hostOf, type JupyterRoute, type OpenRoute } from '../../domain/jupyter/
 import type { Roster } from '../../domain/jupyter/kernel-lease.ts';
 import type { JupyterStopResult, JupyterFailure, JupyterProbeResult, ReachableNode } from '../../domain/mesos/observations.ts';
 import { delaysOf } from '../shared/delays.ts';
-import type { ClusterToGateway, GatewayToCluster } from '../shared/events.ts';
+import type { ClusterToFailover, FailoverToCluster } from '../shared/events.ts';
 import { limits } from '../shared/limits.ts';
 import { required, withEvent, type EventOf } from '../shared/params.ts';
 import { reported } from '../shared/report.ts';
 import { promiseSlot } from '../shared/slots.ts';
 import type { StateMeta } from '../shared/labels.ts';
 
-export interface GatewayInput {
+export interface FailoverInput {
   readonly route: JupyterRoute;
 }
 
-export interface GatewayContext {
+export interface FailoverContext {
   route: JupyterRoute;
   /** The etcd leader, which should host Jupyter. `null` while no leader is known. */
   leader: ReachableNode | null;
@@ -45,11 +45,11 @@ export interface GatewayContext {
   roster: Roster | null;
 }
 
-type On<Type extends ClusterToGateway['type']> = EventOf<ClusterToGateway, Type>;
+type On<Type extends ClusterToFailover['type']> = EventOf<ClusterToFailover, Type>;
 
 const noFailure: JupyterFailure = { isStorage: false, words: '' };
 
-export function initialContext({ route }: GatewayInput): GatewayContext {
+export function initialContext({ route }: FailoverInput): FailoverContext {
   return {
     route,
     leader: null,
@@ -68,29 +68,29 @@ export function initialContext({ route }: GatewayInput): GatewayContext {
 }
 
 /** The next holder of the serving lease: the leader, or `null` while the old Jupyter may still be running in that same container. */
-export function nextHolderOf({ leader, host }: Pick<GatewayContext, 'leader' | 'host'>): string | null {
+export function nextHolderOf({ leader, host }: Pick<FailoverContext, 'leader' | 'host'>): string | null {
   return leader === null || leader.taskId === host?.taskId ? null : leader.taskId;
 }
 
 /** Whether the leadership has left the routed container and that container is not known to have failed. */
-export function isPlannedMove(context: GatewayContext): boolean {
+export function isPlannedMove(context: FailoverContext): boolean {
   const { route, host, suspect } = context;
   return route.container !== null && host !== null && host.taskId !== suspect && nextHolderOf(context) !== null;
 }
 
 /** The backoff before the next round of attempts to start Jupyter. */
-export function jupyterBackoffMs({ rounds }: GatewayContext): number {
+export function jupyterBackoffMs({ rounds }: FailoverContext): number {
   return backoffMs(rounds, 1, { firstMs: limits.jupyterBackoffMs, maxMs: limits.jupyterBackoffMaxMs });
 }
 
 /** The ids under which the route's actors are invoked. They are released, in the inspector's actor names and event types. */
 export const routeActorIds = { closeRoute: 'closeExposure', readRoute: 'readExposure', openRoute: 'openExposure' } as const;
 
-export const gateway = setup({
+export const failover = setup({
   types: {
-    input: {} as GatewayInput,
-    context: {} as GatewayContext,
-    events: {} as ClusterToGateway,
+    input: {} as FailoverInput,
+    context: {} as FailoverContext,
+    events: {} as ClusterToFailover,
     meta: {} as StateMeta,
     tags: {} as 'routeOpen' | 'writingRoute' | 'startingJupyter',
   },
@@ -130,16 +130,16 @@ export const gateway = setup({
     countAttempt: assign({ attempts: ({ context }) => context.attempts + 1 }),
     noteAnswer: assign({ silences: 0, suspect: null }),
     countMissedProbe: assign({ silences: ({ context }) => context.silences + 1 }),
-    notifyRouteOpen: sendParent(({ context }): GatewayToCluster => ({
+    notifyRouteOpen: sendParent(({ context }): FailoverToCluster => ({
       type: 'service.exposed',
       taskId: routedNodeOf(context).taskId,
       epoch: context.route.epoch,
     })),
-    notifyUnresponsive: sendParent(({ context }): GatewayToCluster => ({
+    notifyUnresponsive: sendParent(({ context }): FailoverToCluster => ({
       type: 'service.silent',
       taskId: routedNodeOf(context).taskId,
     })),
-    notifyRouteClosed: sendParent(({ context }): GatewayToCluster => ({ type: 'service.withdrawn', epoch: context.route.epoch })),
+    notifyRouteClosed: sendParent(({ context }): FailoverToCluster => ({ type: 'service.withdrawn', epoch: context.route.epoch })),
     reportLeaseExpired: sendParent(({ context }) => reported(createEvent('jupyter.lease_expired', { taskId: oldHostOf(context).taskId }))),
     reportStopFailure: sendParent(({ context }, reason: string) =>
       reported(createEvent('jupyter.stop_failed', { taskId: oldHostOf(context).taskId, reason })),
@@ -151,7 +151,7 @@ export const gateway = setup({
     reportJupyterFailing: sendParent(({ context }, { code }: { code: 'jupyter.relocating' | 'jupyter.failing' }) =>
       reported(createEvent(code, { taskIds: context.failedOn, reason: context.failure.words })),
     ),
-    condemnHost: sendParent(({ context }): GatewayToCluster => ({
+    condemnHost: sendParent(({ context }): FailoverToCluster => ({
       type: 'service.condemn',
       taskId: oldHostOf(context).taskId,
       why:
@@ -185,7 +185,7 @@ export const gateway = setup({
           type: 'service.condemn',
           taskId: failed,
           why: `Jupyter does not start in it, but starts in ${routedNodeOf(context).taskId}: ${context.failure.words}`,
-        } satisfies GatewayToCluster);
+        } satisfies FailoverToCluster);
       }
       enqueue.assign({ failedOn: [], hasLoadChanged: false, failure: noFailure, rounds: 0, silences: 0, attempts: 0, suspect: null });
     }),
@@ -249,9 +249,9 @@ function hostNode(route: JupyterRoute): ReachableNode | null {
   return host === null ? null : { taskId: host.container, address: host.address };
 }
 
-export const leaderOf = ({ leader }: GatewayContext): ReachableNode => required(leader, 'a leader');
-export const oldHostOf = ({ host }: GatewayContext): ReachableNode => required(host, 'the container of the old Jupyter');
+export const leaderOf = ({ leader }: FailoverContext): ReachableNode => required(leader, 'a leader');
+export const oldHostOf = ({ host }: FailoverContext): ReachableNode => required(host, 'the container of the old Jupyter');
 
-export function routedNodeOf({ route }: GatewayContext): ReachableNode {
+export function routedNodeOf({ route }: FailoverContext): ReachableNode {
   return required(route.container === null ? null : { taskId: route.container, address: route.address }, 'an open route');
 }

@@ -1,12 +1,12 @@
 /** The `jupyter` region of `ending`: stops the old Jupyter, and has its container evicted if that keeps failing. */
 import { assign, not } from 'xstate';
 import { retryState } from '../shared/delays.ts';
-import { gateway, oldHostOf } from './setup.ts';
+import { failover, oldHostOf } from './setup.ts';
 import { timedOut } from '../shared/report.ts';
 import { reasonOf } from '../shared/slots.ts';
-import { gatewayLabels as labels } from '../shared/labels.ts';
+import { failoverLabels as labels } from '../shared/labels.ts';
 
-export const stopJupyter = gateway.createStateConfig({
+export const stopJupyter = failover.createStateConfig({
   initial: 'ended',
   states: {
     ended: { meta: labels.ended, always: { guard: 'hasHost', target: 'running' } },

@@ -9,7 +9,7 @@ import type { SubscriptionCommand, SubscriptionEvent } from '../../domain/mesos/
 import type { ClusterEvent } from '../cluster/context.ts';
 import type {
   ClusterToContainer,
-  ClusterToGateway,
+  ClusterToFailover,
   ClusterToMembership,
   ClusterToRoster,
   ClusterToSnapshots,
@@ -24,7 +24,7 @@ type KnownEvent =
   | ClusterEvent
   | PressureMeasured
   | ClusterToContainer
-  | ClusterToGateway
+  | ClusterToFailover
   | ClusterToMembership
   | ClusterToRoster
   | ClusterToSnapshots

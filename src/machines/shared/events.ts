@@ -116,8 +116,8 @@ export type ClusterToMembership =
   /** All members are dead, so a new etcd cluster must be bootstrapped. */
   | { type: 'members.dead' };
 
-/** Gateway → cluster. */
-export type GatewayToCluster =
+/** Failover → cluster. */
+export type FailoverToCluster =
   | { type: 'service.exposed'; taskId: string; epoch: number }
   | { type: 'service.withdrawn'; epoch: number }
   /** The routed Jupyter has missed several consecutive probes. */
@@ -125,8 +125,8 @@ export type GatewayToCluster =
   | { type: 'service.condemn'; taskId: string; why: string }
   | Decided;
 
-/** Cluster → gateway. */
-export type ClusterToGateway =
+/** Cluster → failover. */
+export type ClusterToFailover =
   | { type: 'leader.changed'; leader: ReachableNode | null }
   | { type: 'container.gone'; taskId: string }
   | { type: 'jupyter.died'; taskId: string }

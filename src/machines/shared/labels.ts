@@ -130,7 +130,7 @@ export const containerLabels = {
   hostingJupyter: stable('leader, hosting Jupyter'),
 } as const satisfies LabelsByState;
 
-export const gatewayLabels = {
+export const failoverLabels = {
   silent: waiting('unresponsive', 'Jupyter to respond', seeContainer, 'bad'),
   closing: waiting('closing', 'the infra etcd to store the closed route', seeInfraEtcd),
   lettingGo: waiting(

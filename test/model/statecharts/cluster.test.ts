@@ -319,7 +319,7 @@ describeStatechart(clusterMachine.provide({ delays: { overloadGraceMs } }) as un
     roster: () => [],
     jobs: () => [],
     ...Object.fromEntries(
-      ['container', 'mesosSession', 'leaderWatch', 'membership', 'gateway', 'storage', 'snapshots', 'certificates', 'rollout'].map(
+      ['container', 'mesosSession', 'leaderWatch', 'membership', 'failover', 'storage', 'snapshots', 'certificates', 'rollout'].map(
         (slot) => [slot, () => []],
       ),
     ),
@@ -838,7 +838,7 @@ describeStatechart(clusterMachine.provide({ delays: { overloadGraceMs } }) as un
         there.map(({ taskId }) => taskId),
       );
     },
-    'when the storage recovers, the leader is sent to the gateway actor again': () => (step) => {
+    'when the storage recovers, the leader is sent to the failover actor again': () => (step) => {
       const { leader, reports } = contextOf(step);
       const leads = Object.values(reports).some(
         (report) => report.taskId === leader?.taskId && report.address !== null && isProvisioned(report),
@@ -848,7 +848,7 @@ describeStatechart(clusterMachine.provide({ delays: { overloadGraceMs } }) as un
           assert.equal(sentOf(step, 'leader.changed').length, leads ? 1 : 0);
       }
     },
-    'the rollout, the gateway chart and every container know whether the host is overloaded': () => (step) => {
+    'the rollout, the failover chart and every container know whether the host is overloaded': () => (step) => {
       const { isOverloaded, size } = contextOf(step);
       for (const { slot, input } of step.started) if (slot === 'container') assert.partialDeepStrictEqual(input, { isOverloaded });
       if (!isEvent(step, 'load.changed')) assert.equal(isOverloaded, (step.from.context as ClusterContext).isOverloaded);
@@ -881,17 +881,17 @@ describeStatechart(clusterMachine.provide({ delays: { overloadGraceMs } }) as un
       const isKnown = Object.values(reports).some(({ taskId }) => taskId === a);
       assert.deepEqual(condemned, isKnown && !mayBeSlow(contextOf(step), a) && canLose(listed, aliveIn(step.from.context as ClusterContext), [a]) ? ['container-0'] : []);
     },
-    'the gateway actor is notified at once if Jupyter dies, but not if another service does': () => (step) => {
+    'the failover actor is notified at once if Jupyter dies, but not if another service does': () => (step) => {
       if (!isEvent(step, 'container.died') || !step.from.matches('serving')) return;
       const { taskId, service } = (step.move as { event: AnyEventObject }).event as unknown as { taskId: string; service: string };
       const told = step.toldChildren.filter(({ event }) => event.type === 'jupyter.died').map(({ id, event }) => [id, event['taskId']]);
-      assert.deepEqual(told, service === 'jupyter' ? [['gateway', taskId]] : []);
+      assert.deepEqual(told, service === 'jupyter' ? [['failover', taskId]] : []);
     },
     "an eviction request goes to the container's actor, or is confirmed at once if no actor owns the task": () => (step) => {
       if (!isEvent(step, 'service.condemn') || !step.from.matches('serving')) return;
       const { taskId } = (step.move as { event: AnyEventObject }).event as unknown as { taskId: string };
       const owner = Object.values((step.from.context as ClusterContext).reports).find((known) => known.taskId === taskId);
-      const told = owner === undefined ? [['gateway', 'container.gone']] : [[`container-${owner.slot}`, 'condemn']];
+      const told = owner === undefined ? [['failover', 'container.gone']] : [[`container-${owner.slot}`, 'condemn']];
       assert.deepEqual(
         step.toldChildren.map(({ id, event }) => [id, event.type]),
         owner !== undefined && mayBeSlow(contextOf(step), taskId) ? [] : told,

@@ -1,9 +1,9 @@
-/** The model of the gateway statechart, which keeps exactly one Jupyter routed. */
+/** The model of the failover statechart, which keeps exactly one Jupyter routed. */
 import assert from 'node:assert/strict';
 import { closing, hostOf, opening, type JupyterRoute } from '../../../src/domain/jupyter/jupyter-route.ts';
 import type { ReachableNode } from '../../../src/domain/mesos/observations.ts';
-import { jupyterBackoffMs, type GatewayContext } from '../../../src/machines/failover/setup.ts';
-import { gatewayMachine } from '../../../src/machines/failover/failover.machine.ts';
+import { jupyterBackoffMs, type FailoverContext } from '../../../src/machines/failover/setup.ts';
+import { failoverMachine } from '../../../src/machines/failover/failover.machine.ts';
 import { limits } from '../../../src/machines/shared/limits.ts';
 import { describeStatechart } from './statechart.ts';
 import type { Run, Step } from '#model-tests';
@@ -11,7 +11,7 @@ import type { Run, Step } from '#model-tests';
 const a: ReachableNode = { taskId: 'a', address: '10.0.0.1' };
 const b: ReachableNode = { taskId: 'b', address: '10.0.0.2' };
 
-type Context = GatewayContext;
+type Context = FailoverContext;
 type Snapshot = Run['snapshot'];
 
 const next = (input: unknown): JupyterRoute => {
@@ -28,7 +28,7 @@ function possibleRoutes(run: Run): readonly JupyterRoute[] {
 }
 
 /** Whether the fencing delay expired in this step, so that a Jupyter without the serving lease has stopped. */
-const hasLeaseExpired = ({ taken }: Step): boolean => taken.some((name) => name.startsWith('gateway.ending.expiry.running after'));
+const hasLeaseExpired = ({ taken }: Step): boolean => taken.some((name) => name.startsWith('failover.ending.expiry.running after'));
 
 /** Tracks the containers in which a Jupyter may be running, from the evidence that the statechart has. */
 function trackHosts(exposed: string | null): (run: Run) => ReadonlySet<string> {
@@ -90,7 +90,7 @@ function novelty({ snapshot }: Run): readonly string[] {
   ].map((key) => JSON.stringify(key));
 }
 
-describeStatechart(gatewayMachine, {
+describeStatechart(failoverMachine, {
   inputs,
   events: () => [
     ...[a, b, null].map((leader) => ({ type: 'leader.changed', leader })),
@@ -126,9 +126,9 @@ describeStatechart(gatewayMachine, {
   shape,
   novelty,
   silent: {
-    'gateway.asking after explainJupyterMs': 'that the log could not be read is said with what comes of it',
-    'gateway.asking when explainJupyter fails': 'that the log could not be read is said with what comes of it',
-    'gateway.ending.jupyter.running.lookingAtHost when lookAtHost fails (1)': 'that Jupyter did not end was said when the look began',
+    'failover.asking after explainJupyterMs': 'that the log could not be read is said with what comes of it',
+    'failover.asking when explainJupyter fails': 'that the log could not be read is said with what comes of it',
+    'failover.ending.jupyter.running.lookingAtHost when lookAtHost fails (1)': 'that Jupyter did not end was said when the look began',
   },
   rests: ['ending.right.unled'],
   laws: {

@@ -27,7 +27,7 @@ const goesOn = [
   'mesosSession',
   'leaderWatch',
   'membership',
-  'gateway',
+  'failover',
   'rollout',
   'roster',
   'jobs',

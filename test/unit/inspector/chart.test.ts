@@ -14,7 +14,7 @@ import { textWidth } from '#inspector/chart/text-width.ts';
 import { definitionOf } from '#inspector/definition.ts';
 import type { StateDefinition } from '#inspector/feed-format.ts';
 import { containerMachine } from '../../../src/machines/containers/container.machine.ts';
-import { gatewayMachine } from '../../../src/machines/failover/failover.machine.ts';
+import { failoverMachine } from '../../../src/machines/failover/failover.machine.ts';
 import { within } from '../../support/deadline.ts';
 import { storageMachine } from '../../../src/machines/storage/storage.machine.ts';
 import { differences } from '../../../src/cli/generated-files.ts';
@@ -281,5 +281,5 @@ test('a definition has named guards, delays and actions by name, inline ones as 
 
 test("a definition's id is the same for the same machine and differs between machines", () => {
   assert.equal(definitionOf(storageMachine).id, definitionOf(storageMachine.provide({})).id);
-  assert.notEqual(definitionOf(storageMachine).id, definitionOf(gatewayMachine).id);
+  assert.notEqual(definitionOf(storageMachine).id, definitionOf(failoverMachine).id);
 });

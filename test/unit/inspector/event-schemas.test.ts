@@ -6,7 +6,7 @@ import { createControls } from '#inspector/control.ts';
 import { clusterMachine } from '../../../src/machines/cluster/cluster.machine.ts';
 import { containerMachine } from '../../../src/machines/containers/container.machine.ts';
 import { eventSchemas } from '../../../src/machines/shared/event-schemas.ts';
-import { gatewayMachine } from '../../../src/machines/failover/failover.machine.ts';
+import { failoverMachine } from '../../../src/machines/failover/failover.machine.ts';
 import { leaderWatchMachine } from '../../../src/machines/etcd/leader-watch.machine.ts';
 import { loadMachine } from '../../../src/machines/monitoring/load.machine.ts';
 import { membershipMachine } from '../../../src/machines/etcd/membership.machine.ts';
@@ -19,7 +19,7 @@ import { realClock, watch } from './parts.ts';
 const machines: readonly AnyStateMachine[] = [
   clusterMachine,
   containerMachine,
-  gatewayMachine,
+  failoverMachine,
   leaderWatchMachine,
   loadMachine,
   membershipMachine,

@@ -15,7 +15,7 @@ test("each wait is listed with its reason and the operator's next step, the Meso
     getMeta: () => ({}),
     context: { size: 3 },
     children: {
-      gateway: part({ 'gateway.failing.everywhere': words('a pause') }, { failure: { words: 'no module' } }),
+      failover: part({ 'failover.failing.everywhere': words('a pause') }, { failure: { words: 'no module' } }),
       'container-0': part({ 'container.launching': words('Mesos') }, { why: '' }),
       'container-1': part({ 'container.launching': words('Mesos') }, { why: '' }),
       membership: part({ 'membership.waiting': words('etcd') }, { step: { kind: 'wait', why: 'authentication is on' } }),
@@ -32,8 +32,8 @@ test("each wait is listed with its reason and the operator's next step, the Meso
 });
 
 test('only the innermost waiting state is listed, and nothing if no state waits', () => {
-  const inner = part({ 'gateway.ending': words('it to end'), 'gateway.ending.fencing': words('Mesos to end it') });
-  assert.deepEqual(waitsOf({ ...idle, children: { gateway: inner } }, nameOf), [
+  const inner = part({ 'failover.ending': words('it to end'), 'failover.ending.fencing': words('Mesos to end it') });
+  assert.deepEqual(waitsOf({ ...idle, children: { failover: inner } }, nameOf), [
     'the Jupyter route waits for Mesos to end it. Look at Mesos to end it.',
   ]);
   assert.deepEqual(waitsOf(idle, nameOf), []);

@@ -1,20 +1,20 @@
-/** Step-by-step tests of the gateway statechart, for cases in which order and timing matter. */
+/** Step-by-step tests of the failover statechart, for cases in which order and timing matter. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { gatewayMachine } from '../../../src/machines/failover/failover.machine.ts';
+import { failoverMachine } from '../../../src/machines/failover/failover.machine.ts';
 import { limits } from '../../../src/machines/shared/limits.ts';
 import { Run } from '#model-tests';
 
 test('the fencing delay of a Jupyter that does not stop runs once, however often the leader changes meanwhile', () => {
-  const run = new Run(gatewayMachine, { route: { epoch: 8, container: null, last: { container: 'a', address: '10.0.0.1' } } });
+  const run = new Run(failoverMachine, { route: { epoch: 8, container: null, last: { container: 'a', address: '10.0.0.1' } } });
   const lead = (taskId: string): void => {
     run.make({ kind: 'event', event: { type: 'leader.changed', leader: { taskId, address: `address of ${taskId}` } } });
     run.make({ kind: 'answer', id: 'giveRight', output: null });
   };
   run.make({ kind: 'answer', id: 'gatewaysFollow', output: undefined });
   lead('b');
-  run.make({ kind: 'wait', eventType: 'xstate.after.stopJupyterMs.gateway.ending.jupyter.running.stopping' });
+  run.make({ kind: 'wait', eventType: 'xstate.after.stopJupyterMs.failover.ending.jupyter.running.stopping' });
   lead('c');
-  const { atMs, started } = run.make({ kind: 'wait', eventType: 'xstate.after.leaseExpiryMs.gateway.ending.expiry.running' });
+  const { atMs, started } = run.make({ kind: 'wait', eventType: 'xstate.after.leaseExpiryMs.failover.ending.expiry.running' });
   assert.deepEqual([atMs, started.map(({ slot }) => slot)], [limits.leaseExpiryMs, ['startJupyter']]);
 });

@@ -7,7 +7,7 @@ import { createEvent, type RegentEvent } from '../../../src/domain/events/catalo
 import { clusterMachine } from '../../../src/machines/cluster/cluster.machine.ts';
 import { containerMachine } from '../../../src/machines/containers/container.machine.ts';
 import { evacuationMachine } from '../../../src/machines/kernels/evacuation.machine.ts';
-import { gatewayMachine } from '../../../src/machines/failover/failover.machine.ts';
+import { failoverMachine } from '../../../src/machines/failover/failover.machine.ts';
 import { jobsMachine } from '../../../src/machines/jobs/jobs.machine.ts';
 import { leaderWatchMachine } from '../../../src/machines/etcd/leader-watch.machine.ts';
 import { loadMachine } from '../../../src/machines/monitoring/load.machine.ts';
@@ -204,7 +204,7 @@ export class FakeWorld {
         ),
       },
     });
-    const gateway = gatewayMachine.provide({
+    const failover = failoverMachine.provide({
       actors: {
         readRoute: slot('readRoute', (): JupyterRoute => world.route),
         closeRoute: slot('closeRoute', ({ expected }) => (world.route = closing(expected))),
@@ -240,7 +240,7 @@ export class FakeWorld {
           mesosSession,
           leaderWatch,
           membership,
-          gateway,
+          failover,
           storage,
           snapshots,
           roster: rosterMachine.provide({ actors: { sendRoster: slot('sendRoster', (): void => undefined) } }),

@@ -10,7 +10,7 @@ import { readClusterFiles } from '../../../../src/targets/local/access/cluster-f
 import { closing, opening, type JupyterRoute } from '../../../../src/domain/jupyter/jupyter-route.ts';
 import type { FeedEvent, KeyFrame, TakenTransition } from '#inspector/feed-format.ts';
 import { containerMachine } from '../../../../src/machines/containers/container.machine.ts';
-import { gatewayMachine } from '../../../../src/machines/failover/failover.machine.ts';
+import { failoverMachine } from '../../../../src/machines/failover/failover.machine.ts';
 import { drivePath, nameTransitions, Run, shortestPath, type Move, type Path, type PathOptions, type Step } from '#model-tests';
 import { until } from '../../../support/deadline.ts';
 import { healthy, name, regent } from '../test-cluster.ts';
@@ -63,13 +63,13 @@ function containerPath(first: unknown, ...others: readonly unknown[]): Pick<Path
   return { steps: others.reduce((from: Path, state) => to(state, from), lead).steps.slice(lead.steps.length) };
 }
 
-/** The gateway chart's transitions when Jupyter moves to the next leader. */
+/** The failover chart's transitions when Jupyter moves to the next leader. */
 function move(): readonly string[] {
   const open: JupyterRoute = { epoch: 7, container: 'a', address: '10.0.0.1', port: 8888 };
   const closed = closing(open, true);
   const next = opening(closed, { container: 'b', address: '10.0.0.2', port: 8888 });
   return modelled(
-    gatewayMachine,
+    failoverMachine,
     { route: open },
     [],
     [
@@ -194,7 +194,7 @@ export function modelPathTests(): void {
 
   test('when the leadership moves, both containers and the gateway follow the model', async () => {
     const taken = await walk('move-leader', containerPath(hosting, follower), containerPath(follower, hosting));
-    const seen = named(gatewayMachine, taken.get('gateway') ?? []);
+    const seen = named(failoverMachine, taken.get('failover') ?? []);
     const path = move();
     assert.ok(path.length >= 7);
     // Parallel regions finish in any order.
