@@ -1,5 +1,5 @@
 /** The composition root: wires actors built from ports into the statecharts. The daemon and the simulator share it. */
-import { defineAwaitEarlyFenceActor, defineGuardRouteActor, EarlyFence } from './actors/early-fence.ts';
+import { defineAwaitEarlyFenceActor, defineFenceLostLeaderActor, EarlyFence } from './actors/early-fence.ts';
 import { EtcdOrigin, type SeedListener } from './actors/etcd-origin.ts';
 import { fenced } from './actors/fence.ts';
 import { withOrderedWrites, listedAfterChanges } from './actors/ordered-calls.ts';
@@ -7,7 +7,7 @@ import {
   defineAddLearnerActor,
   defineCallElectionActor,
   defineGrantLeaseActor,
-  defineHandOverActor,
+  defineTransferLeadershipActor,
   defineListMembersActor,
   definePromoteMemberActor,
   defineReadStatusesActor,
@@ -27,7 +27,7 @@ import {
 } from './actors/mesos.actors.ts';
 import {
   defineCleanUpActor,
-  defineExplainJupyterActor,
+  defineDiagnoseJupyterActor,
   defineFollowReportsActor,
   defineListSnapshotsActor,
   defineProbeJupyterActor,
@@ -49,14 +49,14 @@ import { toleratingSlowFollowers } from './actors/slow-followers.ts';
 import {
   defineDaemonLeaseActors,
   defineCloseRouteActor,
-  defineForgetNamesActor,
-  defineGatewaysFollowActor,
+  defineClearNamesActor,
+  defineAwaitGatewaysActor,
   defineLoadClusterActor,
   defineOpenRouteActor,
   defineReadRouteActor,
   defineRecordIntentActor,
   defineSaveFrameworkIdActor,
-  defineSaveOrdersActor,
+  defineSaveCommandsActor,
 } from './actors/store.actors.ts';
 import { SurvivorChoice } from './actors/survivor-choice.ts';
 import { certificatesMachine } from './machines/containers/certificates.machine.ts';
@@ -112,24 +112,24 @@ export function composeCluster(ports: Ports, options: CompositionOptions) {
   const survivor = new SurvivorChoice();
   const origin = new EtcdOrigin(onEtcdSeeded);
   return clusterMachine.provide({
-    delays: stretchedDelays(clusterMachine, stretch, ['drainPauseMs', 'publishNamesMs', 'rebuildMs', 'storeMs']),
+    delays: stretchedDelays(clusterMachine, stretch, ['awaitReportsMs', 'publishNamesMs', 'rebuildMs', 'storeMs']),
     actors: {
       ...defineDaemonLeaseActors(store, () => mayRegainLease && slowdown.factor > 1),
       load: loadMachine.provide({
         actors: { watchPressure: defineWatchPressureActor(readLoad, pause) },
         actions: { stretchTimeouts: (_, factor) => void (slowdown.factor = factor) },
       }),
-      guardRoute: defineGuardRouteActor(earlyFence),
+      fenceLostLeader: defineFenceLostLeaderActor(earlyFence),
       loadCluster: defineLoadClusterActor(store),
       saveFrameworkId: defineSaveFrameworkIdActor(store),
       publishNames: definePublishNamesActor(shell, store),
-      forgetNames: defineForgetNamesActor(store),
+      clearNames: defineClearNamesActor(store),
       tearDown: defineTearDownActor(scheduler, store),
-      saveOrders: defineSaveOrdersActor(store),
+      saveCommands: defineSaveCommandsActor(store),
       certificates: certificatesMachine.provide({ actors: { renewCertificates: defineRenewCertificatesActor(shell, store) } }),
       rebuildEtcd: defineRebuildActor(polled, shell, survivor),
       recoverEtcd: defineRecoverActor(polled, shell, survivor),
-      handOver: defineHandOverActor(etcd),
+      transferLeadership: defineTransferLeadershipActor(etcd),
       container: containerMachine.provide({
         delays: stretchedDelays(containerMachine, stretch, ['provisionMs', 'retryMs', 'startEtcdMs', 'storeMs']),
         actors: {
@@ -140,7 +140,7 @@ export function composeCluster(ports: Ports, options: CompositionOptions) {
           startEtcd: defineStartEtcdActor(shell, task, tuning, origin),
           nodeWatch: nodeWatchMachine.provide({
             delays: stretchedDelays(nodeWatchMachine, stretch, ['healthCheckRetryMs', 'healthCheckTimeoutMs']),
-            actors: { followReports: defineFollowReportsActor(shell), tend: defineHealthCheckActor(shell) },
+            actors: { followReports: defineFollowReportsActor(shell), checkHealth: defineHealthCheckActor(shell) },
           }),
           cleanUp: defineCleanUpActor(shell, etcd, store),
         },
@@ -182,15 +182,15 @@ export function composeCluster(ports: Ports, options: CompositionOptions) {
           closeRoute: defineCloseRouteActor(store),
           openRoute: defineOpenRouteActor(store),
           readRoute: defineReadRouteActor(store),
-          gatewaysFollow: defineGatewaysFollowActor(store),
+          awaitGateways: defineAwaitGatewaysActor(store),
           probeFollower: defineProbeFollowerActor(etcd, earlyFence),
           awaitEarlyFence: defineAwaitEarlyFenceActor(earlyFence),
-          giveRight: defineGrantLeaseActor(etcd, origin),
+          grantLease: defineGrantLeaseActor(etcd, origin),
           startJupyter: defineStartJupyterActor(shell, rosterVersions),
           stopJupyter: defineStopJupyterActor(shell),
-          lookAtJupyter: defineProbeJupyterActor(shell),
-          explainJupyter: defineExplainJupyterActor(shell),
-          handOver: defineHandOverActor(etcd),
+          probeJupyter: defineProbeJupyterActor(shell),
+          diagnoseJupyter: defineDiagnoseJupyterActor(shell),
+          transferLeadership: defineTransferLeadershipActor(etcd),
         },
       }),
       roster: rosterMachine.provide({ actors: { sendRoster: defineSendRosterActor(shell, rosterVersions) } }),

@@ -51,8 +51,8 @@ export class EarlyFence {
       },
       etcd: {
         ...etcd,
-        readRight: async (endpoints) => {
-          const lease = await etcd.readRight(endpoints);
+        readLease: async (endpoints) => {
+          const lease = await etcd.readLease(endpoints);
           if (lease.revision !== this.#revocation?.revision) this.#revocation = null;
           return lease;
         },
@@ -107,11 +107,11 @@ export class EarlyFence {
 
   /** Returns the route to guard: `null` if it is closed or already revoked, or the cluster is paused. Also refreshes the members. */
   async #readRoute(): Promise<OpenRoute | null> {
-    const { route, intents, orders } = await this.ports.store.peek();
+    const { route, intents, commands } = await this.ports.store.peek();
     for (const { taskId, address } of this.#members)
       if (!intents.some((intent) => intent.taskId === taskId)) this.ports.etcd.forget(address);
     this.#members = intents.flatMap(({ taskId, address, etcdStarted }) => (etcdStarted && address !== null ? { taskId, address } : []));
-    return orders.isPaused || route.container === null || route.epoch === this.#revocation?.route.epoch ? null : route;
+    return commands.isPaused || route.container === null || route.epoch === this.#revocation?.route.epoch ? null : route;
   }
 
   /** Resolves to whether this daemon wrote the revocation. If another standby wrote it, the wait for the expiry starts now. */
@@ -121,12 +121,12 @@ export class EarlyFence {
     const elected = settledLeader(await etcd.statuses(others, probeTimeoutMs), this.#members.length);
     if (elected === null) return false;
     const leader = others.filter(({ taskId }) => taskId === elected.taskId);
-    const lease = await etcd.readRight(leader);
+    const lease = await etcd.readLease(leader);
     // Read the route after the lease, because the next active daemon learns of this lease holder only from the route.
     const current = await this.#readRoute();
     if (current === null || !isSameRoute(current, route) || ![null, route.container].includes(lease.holder)) return false;
     signal.throwIfAborted();
-    const revision = lease.holder === null ? lease.revision : await etcd.giveRight(leader, null, lease.revision);
+    const revision = lease.holder === null ? lease.revision : await etcd.grantLease(leader, null, lease.revision);
     // If this daemon has become active meanwhile, it may already have passed the checks in `ports` that discard a stale revocation.
     signal.throwIfAborted();
     this.#revocation = { route, revision, expired: this.#pause(fencingDelayMs, new AbortController().signal) };
@@ -134,7 +134,7 @@ export class EarlyFence {
   }
 }
 
-export function defineGuardRouteActor(fence: EarlyFence) {
+export function defineFenceLostLeaderActor(fence: EarlyFence) {
   return fromCallback<AnyEventObject, Record<string, never>, AnyEventObject>(({ sendBack }) => {
     const controller = new AbortController();
     fence

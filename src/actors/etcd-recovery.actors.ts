@@ -132,5 +132,5 @@ async function waitingOf(etcd: EtcdCluster, endpoints: readonly ReachableNode[])
 
 async function forceFrom(node: ReachableNode, shell: NodeShell, choice: SurvivorChoice, signal: AbortSignal): Promise<ConfirmedRecovery> {
   signal.throwIfAborted();
-  return { kind: 'alone', taskId: node.taskId, revision: await choice.recover(node.taskId, shell.rebuildEtcd(node, signal)) };
+  return { kind: 'forced', taskId: node.taskId, revision: await choice.recover(node.taskId, shell.rebuildEtcd(node, signal)) };
 }

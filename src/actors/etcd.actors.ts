@@ -29,7 +29,7 @@ interface StatusPoll extends Endpoints {
   /** The statuses that the statechart already has. A poll that matches them is not reported. */
   readonly known: readonly MemberStatus[];
   /** The maximum number of polls, `pauseMs` apart. The last one queries all members. */
-  readonly looks: number;
+  readonly maxPolls: number;
   readonly pauseMs: number;
 }
 
@@ -37,12 +37,12 @@ interface StatusPoll extends Endpoints {
 export type Pause = (ms: number, signal: AbortSignal) => Promise<unknown>;
 
 /**
- * Polls the members until a status changes or `looks` polls are done. Looping here spares the statechart an event for each unchanged poll.
+ * Polls the members until a status changes or `maxPolls` polls are done. Looping here spares the statechart an event for each unchanged poll.
  * In a healthy cluster, all polls but the last query only the leader and one follower.
  */
 export function defineReadStatusesActor(etcd: EtcdCluster, pause: Pause) {
   return effect<readonly MemberStatus[], StatusPoll>(
-    async ({ endpoints, timeoutMs, voters, leader, latest, known, looks, pauseMs }, signal) => {
+    async ({ endpoints, timeoutMs, voters, leader, latest, known, maxPolls, pauseMs }, signal) => {
       const hasChanged = (answer: MemberStatus): boolean => !known.some((before) => isSameStatuses([answer], [before]));
       const isUnchanged = async (turn: number): Promise<boolean> => {
         const witnesses = membersToPoll(known, endpoints.length, turn);
@@ -50,14 +50,14 @@ export function defineReadStatusesActor(etcd: EtcdCluster, pause: Pause) {
         if (asked.length === 0) return false;
         return isSameStatuses(await etcd.statuses(asked, timeoutMs, (some) => some.some(hasChanged)), witnesses);
       };
-      for (let look = 1; ; look += 1) {
-        if (look >= looks || !(await isUnchanged(look))) {
+      for (let poll = 1; ; poll += 1) {
+        if (poll >= maxPolls || !(await isUnchanged(poll))) {
           // Return as soon as a majority reports a new leader, so that an unresponsive member does not delay the failover.
           const answers = await etcd.statuses(endpoints, timeoutMs, (some) => {
             const found = settledLeader(some, voters, latest);
             return found !== null && !isSameLeadership(found, leader);
           });
-          if (look >= looks || !isSameStatuses(answers, known)) return answers;
+          if (poll >= maxPolls || !isSameStatuses(answers, known)) return answers;
         }
         await pause(pauseMs, signal);
         signal.throwIfAborted();
@@ -68,7 +68,9 @@ export function defineReadStatusesActor(etcd: EtcdCluster, pause: Pause) {
 
 /** Asks a follower to start an election now. A failure is harmless: the normal election timeout then applies. */
 export function defineCallElectionActor(etcd: EtcdCluster) {
-  return effect<void, { voter: MemberStatus & ReachableNode; ended: Leader }>(({ voter, ended }) => etcd.callElection(voter, ended));
+  return effect<void, { voter: MemberStatus & ReachableNode; deadLeader: Leader }>(({ voter, deadLeader }) =>
+    etcd.callElection(voter, deadLeader),
+  );
 }
 
 export function defineListMembersActor(etcd: EtcdCluster) {
@@ -79,7 +81,7 @@ export function defineListMembersActor(etcd: EtcdCluster) {
  * Transfers the leadership to a responsive voter that is not listed in `avoid`. Rejects if there is no such voter, or if the transfer
  * fails.
  */
-export function defineHandOverActor(etcd: EtcdCluster) {
+export function defineTransferLeadershipActor(etcd: EtcdCluster) {
   return effect<void, { leader: ReachableNode; avoid: readonly string[] }>(async ({ leader, avoid }, signal) => {
     const others = (await etcd.members([leader])).filter(
       ({ name, isLearner }) => !isLearner && name !== '' && name !== leader.taskId && !avoid.includes(name),
@@ -111,7 +113,7 @@ export function defineGrantLeaseActor(etcd: EtcdCluster, origin: EtcdOrigin) {
   const give = async (leader: ReachableNode, holder: string | null, { revision }: ServingLease): Promise<void> => {
     known = null;
     isInDoubt = true;
-    known = { holder, revision: await etcd.giveRight([leader], holder, revision) };
+    known = { holder, revision: await etcd.grantLease([leader], holder, revision) };
     isInDoubt = false;
   };
   return effect<string | null, { leader: ReachableNode; holder: string | null }>(async ({ leader, holder }, signal) => {
@@ -125,7 +127,7 @@ export function defineGrantLeaseActor(etcd: EtcdCluster, origin: EtcdOrigin) {
         signal.throwIfAborted();
       }
     }
-    const standing = await etcd.readRight([leader]);
+    const standing = await etcd.readLease([leader]);
     if (found === undefined) found = origin.isInherited(standing.revision) ? null : standing.holder;
     if (standing.holder === holder && !isInDoubt) return found;
     signal.throwIfAborted();

@@ -92,7 +92,7 @@ export function defineFollowReportsActor(shell: NodeShell) {
 
 export function defineHealthCheckActor(shell: NodeShell) {
   return effect<NodeCheckResult, { node: ReachableNode; mayServe: boolean }>(({ node, mayServe }, signal) =>
-    shell.tend(node, { mayServe }, signal),
+    shell.checkHealth(node, { mayServe }, signal),
   );
 }
 
@@ -108,23 +108,23 @@ export function defineCleanUpActor(shell: NodeShell, etcd: EtcdCluster, store: C
 }
 
 /**
- * Stores the hostnames, then writes the hosts table to each container. `written` lists the task ids that succeeded, and `refused` the
+ * Stores the hostnames, then writes the hosts table to each container. `written` lists the task ids that succeeded, and `publishErrors` the
  * errors of containers that were reachable but failed. An unreachable container is in neither list, and the caller retries it.
  */
 export function definePublishNamesActor(shell: NodeShell, store: ClusterStore) {
   return effect<
-    { readonly table: string; readonly written: readonly string[]; readonly refused: readonly string[] },
+    { readonly table: string; readonly written: readonly string[]; readonly publishErrors: readonly string[] },
     { names: NameTable; table: string; nodes: readonly ReachableNode[] }
   >(async ({ names, table, nodes }, signal) => {
     await store.saveNames(names);
     signal.throwIfAborted();
     const outcomes = await Promise.allSettled(nodes.map((node) => shell.writeHosts(node, table, signal)));
     const written = nodes.filter((_, k) => outcomes[k]?.status === 'fulfilled').map(({ taskId }) => taskId);
-    const refused = outcomes.flatMap((outcome) => {
+    const publishErrors = outcomes.flatMap((outcome) => {
       const reason: unknown = outcome.status === 'rejected' ? outcome.reason : null;
       return reason instanceof RegentError && reason.code === 'REGENT_NODE_FAILED' ? [reason.message] : [];
     });
-    return { table, written, refused };
+    return { table, written, publishErrors };
   });
 }
 
@@ -135,28 +135,32 @@ export function defineStartJupyterActor(shell: NodeShell, versions: RosterVersio
 }
 
 export function defineStopJupyterActor(shell: NodeShell) {
-  return effect<JupyterStopResult, { node: ReachableNode }>(({ node }, signal) => orUnseen(shell.stopJupyter(node, signal), 'ended'));
+  return effect<JupyterStopResult, { node: ReachableNode }>(({ node }, signal) =>
+    orUnreachable(shell.stopJupyter(node, signal), 'stopped'),
+  );
 }
 
 export function defineProbeJupyterActor(shell: NodeShell) {
-  return effect<JupyterProbeResult, { node: ReachableNode }>(({ node }, signal) => shell.lookAtJupyter(node, signal));
+  return effect<JupyterProbeResult, { node: ReachableNode }>(({ node }, signal) => shell.probeJupyter(node, signal));
 }
 
-export function defineExplainJupyterActor(shell: NodeShell) {
-  return effect<JupyterFailure, { node: ReachableNode }>(({ node }, signal) => shell.explainJupyter(node, signal));
+export function defineDiagnoseJupyterActor(shell: NodeShell) {
+  return effect<JupyterFailure, { node: ReachableNode }>(({ node }, signal) => shell.diagnoseJupyter(node, signal));
 }
 
 export function defineProbeStorageActor(shell: NodeShell) {
-  return effect<StorageProbeResult, { node: ReachableNode }>(({ node }, signal) => orUnseen(shell.probeStorage(node, signal), 'there'));
+  return effect<StorageProbeResult, { node: ReachableNode }>(({ node }, signal) =>
+    orUnreachable(shell.probeStorage(node, signal), 'available'),
+  );
 }
 
-/** Resolves to `succeeded` if the command succeeds. An unreachable container yields `unseen`, because its state is then unknown. */
-async function orUnseen<T>(command: Promise<void>, succeeded: T): Promise<T | 'unseen'> {
+/** Resolves to `succeeded` if the command succeeds. An unreachable container yields `unreachable`, because its state is then unknown. */
+async function orUnreachable<T>(command: Promise<void>, succeeded: T): Promise<T | 'unreachable'> {
   try {
     await command;
     return succeeded;
   } catch (error) {
-    if (error instanceof RegentError && error.code === 'REGENT_NODE_UNREACHABLE') return 'unseen';
+    if (error instanceof RegentError && error.code === 'REGENT_NODE_UNREACHABLE') return 'unreachable';
     throw error;
   }
 }

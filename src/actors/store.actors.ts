@@ -9,7 +9,7 @@ import type { ClusterStore, LaunchIntent, StoredCluster } from '../ports/cluster
 import { effect } from './effect.ts';
 
 /**
- * Defines the actors for the daemon lease. `takeCharge` acquires the daemon lease. `watchCharge` reports its loss, even one that occurred
+ * Defines the actors for the daemon lease. `acquireLease` acquires the daemon lease. `watchLease` reports its loss, even one that occurred
  * before the watch started.
  */
 export function defineDaemonLeaseActors(store: ClusterStore, mayRegain = (): boolean => false) {
@@ -17,8 +17,8 @@ export function defineDaemonLeaseActors(store: ClusterStore, mayRegain = (): boo
   let onDeposed: (why: string) => void = () => undefined;
   let report: (event: RegentEvent) => void = () => undefined;
   return {
-    takeCharge: effect<void, Record<string, never>>((_, signal) =>
-      store.takeCharge({
+    acquireLease: effect<void, Record<string, never>>((_, signal) =>
+      store.acquireLease({
         signal,
         onDeposed: (why) => {
           deposedBecause = why;
@@ -29,7 +29,7 @@ export function defineDaemonLeaseActors(store: ClusterStore, mayRegain = (): boo
         onRegained: () => report(createEvent('daemon.lease_regained', {})),
       }),
     ),
-    watchCharge: fromCallback<AnyEventObject, Record<string, never>, AnyEventObject>(({ sendBack }) => {
+    watchLease: fromCallback<AnyEventObject, Record<string, never>, AnyEventObject>(({ sendBack }) => {
       onDeposed = (why) => sendBack({ type: 'daemon.deposed', why });
       if (deposedBecause !== null) onDeposed(deposedBecause);
       report = (event) => sendBack({ type: 'decision', ...event });
@@ -49,11 +49,11 @@ export function defineSaveFrameworkIdActor(store: ClusterStore) {
   return effect<void, { frameworkId: string | null }>(({ frameworkId }) => store.saveFrameworkId(frameworkId));
 }
 
-export function defineSaveOrdersActor(store: ClusterStore) {
-  return effect<void, { orders: StoredCommands }>(({ orders }) => store.saveOrders(orders));
+export function defineSaveCommandsActor(store: ClusterStore) {
+  return effect<void, { commands: StoredCommands }>(({ commands }) => store.saveCommands(commands));
 }
 
-export function defineForgetNamesActor(store: ClusterStore) {
+export function defineClearNamesActor(store: ClusterStore) {
   return effect<void, { names: NameTable }>(({ names }) => store.saveNames(names));
 }
 
@@ -81,8 +81,8 @@ export function defineReadRouteActor(store: ClusterStore) {
   return effect<JupyterRoute, Record<string, never>>(() => store.readRoute());
 }
 
-export function defineGatewaysFollowActor(store: ClusterStore) {
+export function defineAwaitGatewaysActor(store: ClusterStore) {
   return effect<void, { epoch: number }>(async ({ epoch }, signal) => {
-    await store.gatewaysFollowed(epoch, signal);
+    await store.awaitGateways(epoch, signal);
   });
 }

@@ -41,7 +41,7 @@ export interface Adapters extends HostLoad {
   readonly userSecrets: UserSecrets;
 }
 
-export async function openAdapters(settings: DaemonSettings, context: () => Pick<ClusterContext, 'names' | 'orders'>): Promise<Adapters> {
+export async function openAdapters(settings: DaemonSettings, context: () => Pick<ClusterContext, 'names' | 'commands'>): Promise<Adapters> {
   const { name: clusterName, keyFile } = settings;
   const slowdown = new Slowdown();
   const { stretch } = slowdown;
@@ -66,7 +66,7 @@ export async function openAdapters(settings: DaemonSettings, context: () => Pick
     clusterName,
     stretch,
     names: () => context().names,
-    egress: () => egressInEffect(settings, context().orders),
+    egress: () => egressInEffect(settings, context().commands),
     isRouted: settings.egressMode === 'routed',
     hasSiteProxy: settings.egressProxy !== undefined,
     authority,

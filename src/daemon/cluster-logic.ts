@@ -73,7 +73,7 @@ export function createClusterActor(settings: DaemonSettings, adapters: Adapters,
         hooks.onEtcdRestored({ ...seed, atMs, ageMs: seed.snapshot === null ? 0 : Math.max(0, atMs - Date.parse(seed.snapshot.takenAt)) });
       },
       jobs: createJobStore(shell.askJobs, store, adapters.slowdown.stretch),
-      preferredJobHost: () => (settings.keepsJobsWithJupyter === true ? actor.getSnapshot().context.exposed.container : null),
+      preferredJobHost: () => (settings.keepsJobsWithJupyter === true ? actor.getSnapshot().context.route.container : null),
       readLoad: adapters.readLoad,
       slowdown: adapters.slowdown,
       mayRegainLease: settings.mayRegainLease === true,

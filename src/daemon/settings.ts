@@ -41,5 +41,5 @@ export function missingSettings({ infraEtcd, keyFile, mesos, network, image }: S
 }
 
 /** The value of the last `apply`, or else the configured one. */
-export const egressInEffect = (settings: Settings, orders: StoredCommands): readonly string[] =>
-  orders.egress?.split(',') ?? settings.egress;
+export const egressInEffect = (settings: Settings, commands: StoredCommands): readonly string[] =>
+  commands.egress?.split(',') ?? settings.egress;

@@ -42,7 +42,7 @@ export function statusOf(daemon: DaemonContext): ClusterStatus {
     waitingFor: facts.whole ? [] : [...facts.waitingFor, ...waitsOf(snapshot, nameOf)],
     ...(snapshot.hasTag('quorumLost') && { quorumLoss: quorumLossOf(snapshot.context.reports, statusesOf(snapshot)) }),
     distrusted: Object.values(facts.agents).flatMap(({ distrusted }) => distrusted ?? []),
-    drained: snapshot.context.orders.drained,
+    drained: snapshot.context.commands.drained,
     ...(removal !== null &&
       busyKernels.length > 0 && {
         kernelWait: {

@@ -89,7 +89,7 @@ export function createClusterFacts({
         address,
         containerId,
         etcd: etcdOf(report, context, statuses),
-        hostsJupyter: context.exposed.container === taskId,
+        hostsJupyter: context.route.container === taskId,
         replaces,
         why: inner?.context.why ?? '',
         ...(inner?.context.cpuWaitMsPerS != null && { cpuWaitMsPerS: inner.context.cpuWaitMsPerS }),
@@ -114,7 +114,7 @@ export function createClusterFacts({
       reports.every(({ phase }) => phase === 'member') &&
       lost.length === 0 &&
       alarms.size === 0 &&
-      context.exposed.container === context.leader?.taskId;
+      context.route.container === context.leader?.taskId;
     const blockers = [
       ...(context.shortage === '' ? [] : [context.shortage]),
       ...(isEtcdFull ? ['etcd is over its quota and refuses puts. Delete keys, or restart with a larger --etcd-quota.'] : []),
@@ -131,14 +131,14 @@ export function createClusterFacts({
       frameworkId: context.frameworkId,
       names: context.names,
       leader: context.leader,
-      exposure: context.exposed,
+      exposure: context.route,
       agents: Object.fromEntries(
         [...agents].map(([agentId, agent]) => [
           agentId,
           {
             ...agent,
-            ...distrustedIn(context.troubles, agentId),
-            ...drainedIn(context.orders, agent.hostname),
+            ...distrustedIn(context.launchFailures, agentId),
+            ...drainedIn(context.commands, agent.hostname),
             ...(unreachable.has(agent.hostname) && { isUnreachable: true as const }),
           },
         ]),
@@ -164,9 +164,9 @@ export function createClusterFacts({
   };
 }
 
-function distrustedIn(troubles: LaunchFailuresByAgent, agentId: string): Pick<AgentFacts, 'distrusted'> {
-  const trouble = troubles[agentId];
-  return trouble === undefined || penaltyOf(troubles, agentId) === 0 ? {} : { distrusted: agentAvoidedEvent(trouble).sentence };
+function distrustedIn(launchFailures: LaunchFailuresByAgent, agentId: string): Pick<AgentFacts, 'distrusted'> {
+  const trouble = launchFailures[agentId];
+  return trouble === undefined || penaltyOf(launchFailures, agentId) === 0 ? {} : { distrusted: agentAvoidedEvent(trouble).sentence };
 }
 
 function drainedIn({ drained }: StoredCommands, hostname: string): Pick<AgentFacts, 'distrusted'> {

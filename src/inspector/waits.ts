@@ -38,7 +38,7 @@ export function waitsOf(snapshot: ClusterSnapshot, nameOf: (slot: number) => str
       return waitsIn(nameOf(slot), container, container?.context.why);
     }).flat(),
     ...waitsIn('the etcd membership', membership, step?.kind === 'wait' ? step.why : ''),
-    ...waitsIn('the Jupyter route', failover, failover?.context.failure.words),
+    ...waitsIn('the Jupyter route', failover, failover?.context.failure.reason),
     // The daemon's own waits mostly follow from the others.
     ...waitsIn('the daemon', snapshot),
   ];

@@ -36,7 +36,7 @@ export interface StoredCluster {
   readonly intents: readonly LaunchIntent[];
   readonly names: NameTable;
   readonly route: JupyterRoute;
-  readonly orders: StoredCommands;
+  readonly commands: StoredCommands;
   /** Absent before the first rollout. */
   readonly rollout?: Rollout;
 }
@@ -47,7 +47,7 @@ export interface StoredCluster {
  */
 export interface ClusterStore {
   /** Waits until this daemon holds the lease, which requires the previous one to have ended, and then keeps renewing it. */
-  takeCharge(options: {
+  acquireLease(options: {
     signal: AbortSignal;
     onDeposed: (why: string) => void;
     /** Called after restoring keys of the cluster that another program deleted or corrupted. */
@@ -66,12 +66,12 @@ export interface ClusterStore {
   holdsLease(): boolean;
   load(): Promise<StoredCluster>;
   /** A linearizable read for a standby. Unlike `load`, it repairs and remembers nothing. */
-  peek(): Promise<Pick<StoredCluster, 'route' | 'intents' | 'orders'>>;
+  peek(): Promise<Pick<StoredCluster, 'route' | 'intents' | 'commands'>>;
   saveFrameworkId(frameworkId: string | null): Promise<void>;
   saveIntent(intent: LaunchIntent): Promise<void>;
   deleteIntent(taskId: string): Promise<void>;
   saveNames(names: NameTable): Promise<void>;
-  saveOrders(orders: StoredCommands): Promise<void>;
+  saveCommands(commands: StoredCommands): Promise<void>;
   saveRollout(rollout: Rollout): Promise<void>;
   /** Reads the route. For the active daemon the result is final: none of its earlier, timed-out writes can still take effect. */
   readRoute(): Promise<JupyterRoute>;
@@ -81,7 +81,7 @@ export interface ClusterStore {
    */
   replaceRoute(expected: JupyterRoute, next: JupyterRoute): Promise<void>;
   /** Resolves when every gateway reports an epoch of at least `epoch` or has lost its lease. */
-  gatewaysFollowed(epoch: number, signal: AbortSignal): Promise<readonly GatewayReport[]>;
+  awaitGateways(epoch: number, signal: AbortSignal): Promise<readonly GatewayReport[]>;
   /**
    * Reads a secret, or generates it with `create` and stores it encrypted. Concurrent callers get the same value. Fails with
    * `REGENT_SECRET_SPOILT` if the stored value is corrupt.

@@ -41,9 +41,9 @@ export interface EtcdCluster {
    * @param voter the voter's latest status
    * @param ended the leader that is known to be dead; if another has been elected since, the call has no effect
    */
-  callElection(voter: MemberStatus & EtcdEndpoint, ended: Leader): Promise<void>;
+  callElection(voter: MemberStatus & EtcdEndpoint, deadLeader: Leader): Promise<void>;
   /** Reads the serving lease linearizably. */
-  readRight(endpoints: readonly EtcdEndpoint[]): Promise<ServingLease>;
+  readLease(endpoints: readonly EtcdEndpoint[]): Promise<ServingLease>;
   /**
    * Grants the serving lease to a container, or revokes it if `holder` is `null`.
    *
@@ -51,7 +51,7 @@ export interface EtcdCluster {
    * @returns the revision of this grant
    * @throws {RegentError} `REGENT_ETCD_NOT_YET` if the lease has changed since `revision`
    */
-  giveRight(endpoints: readonly EtcdEndpoint[], holder: string | null, revision: string): Promise<string>;
+  grantLease(endpoints: readonly EtcdEndpoint[], holder: string | null, revision: string): Promise<string>;
   /** Writes through one endpoint and reads the value back through all; used by `verify`. */
   putThroughOneGetThroughAll(endpoints: readonly EtcdEndpoint[], key: string, value: string): Promise<void>;
   /** Drops the connections to an address that is no longer in use. */
@@ -60,4 +60,4 @@ export interface EtcdCluster {
 }
 
 /** The methods that a daemon may call without its lease. All others are fenced. */
-export const unfencedEtcdMethods = ['statuses', 'members', 'membersKnownTo', 'peerView', 'readRight', 'forget', 'close'] as const;
+export const unfencedEtcdMethods = ['statuses', 'members', 'membersKnownTo', 'peerView', 'readLease', 'forget', 'close'] as const;

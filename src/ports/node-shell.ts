@@ -121,9 +121,9 @@ export interface NodeShell {
   /** Stops Jupyter, but not the kernels that it started under a roster; resolves when its port refuses. */
   stopJupyter(node: Node, signal: AbortSignal): Promise<void>;
   /** Probes Jupyter with an authenticated request. If that fails, the result depends on whether its supervisor reports it down. */
-  lookAtJupyter(node: Node, signal: AbortSignal): Promise<JupyterProbeResult>;
+  probeJupyter(node: Node, signal: AbortSignal): Promise<JupyterProbeResult>;
   /** Diagnoses a Jupyter that was started but does not respond: returns the storage error that its user gets, or the error in its log. */
-  explainJupyter(node: Node, signal: AbortSignal): Promise<JupyterFailure>;
+  diagnoseJupyter(node: Node, signal: AbortSignal): Promise<JupyterFailure>;
   /**
    * Writes and reads a probe file in the notebook folder, as Jupyter's user. Rejects if the share is unavailable, read-only or not
    * accessible to that user.
@@ -133,7 +133,7 @@ export interface NodeShell {
    * Checks a container and repairs external changes: sshd must run and accept logins, etcd must run if it was started, and Jupyter must not
    * run unless `mayServe` is set. Resolves if the container is in that state.
    */
-  tend(node: Node, options: { readonly mayServe: boolean }, signal: AbortSignal): Promise<NodeCheckResult>;
+  checkHealth(node: Node, options: { readonly mayServe: boolean }, signal: AbortSignal): Promise<NodeCheckResult>;
   /** Streams the supervisor's events and the kernel lists until stopped. A broken connection ends it, as `disconnected`. */
   watch(node: Node, onEvent: (event: NodeEvent) => void): { stop(): void };
   /** Closes the connection to a node and forgets its pinned key. */
@@ -147,8 +147,8 @@ export const unfencedShellMethods = [
   'hasFailedRebuild',
   'listSnapshots',
   'listKernels',
-  'lookAtJupyter',
-  'explainJupyter',
+  'probeJupyter',
+  'diagnoseJupyter',
   'probeStorage',
   'watch',
   'forget',

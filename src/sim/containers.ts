@@ -423,13 +423,13 @@ export class SimContainers {
           if (this.#isJupyterBroken(container)) throw new RegentError('REGENT_NODE_FAILED', brokenJupyter);
         }),
       stopJupyter: (node, signal) => run(node, signal, [1, 30], (container) => this.#endJupyter(container)),
-      lookAtJupyter: (node, signal) =>
-        run(node, signal, [3, 30], ({ jupyter }) => (jupyter === 'up' ? 'answers' : jupyter === 'building' ? 'silent' : 'down')),
-      explainJupyter: (node, signal) =>
+      probeJupyter: (node, signal) =>
+        run(node, signal, [3, 30], ({ jupyter }) => (jupyter === 'up' ? 'responsive' : jupyter === 'building' ? 'unresponsive' : 'down')),
+      diagnoseJupyter: (node, signal) =>
         run(node, signal, [3, 30], (container) =>
           this.share.isThere(container.agentId)
-            ? { isStorage: false, words: this.#isJupyterBroken(container) ? brokenJupyter : 'it said nothing' }
-            : { isStorage: true, words: 'the shared storage does not answer' },
+            ? { isStorage: false, reason: this.#isJupyterBroken(container) ? brokenJupyter : 'it said nothing' }
+            : { isStorage: true, reason: 'the shared storage does not answer' },
         ),
       probeStorage: (node, signal) =>
         run(node, signal, [3, 30], async (container) => {
@@ -439,7 +439,7 @@ export class SimContainers {
             throw new RegentError('REGENT_NODE_FAILED', `probing the storage in ${container.taskId} failed: ${errorMessageOf(error)}`);
           }
         }),
-      tend: (node, { mayServe }, signal) =>
+      checkHealth: (node, { mayServe }, signal) =>
         run(node, signal, [3, 30], (container) => {
           // The adapter probes Jupyter first and then stops it, so a health check that was cancelled in between stops nothing.
           if (!mayServe && !signal.aborted) this.#endStray(container);

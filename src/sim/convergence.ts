@@ -16,7 +16,7 @@ const maxProbeFileAgeMs = 100_000;
 
 /** Describes the first convergence check that fails; `null` if the cluster is healthy. */
 export function failedCheck(world: SimWorld): string | null {
-  const { isPaused, drained } = world.store.orders;
+  const { isPaused, drained } = world.store.commands;
   if (isPaused || drained.length > 0) return 'a cancelled pause or drain is still in effect';
   const living = world.containers.livingOf(world.name);
   if (living.length !== world.size) return `${living.length} containers are running`;

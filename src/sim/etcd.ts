@@ -471,8 +471,8 @@ export class SimEtcd {
           this.moveLeader(cluster, memberId);
         }),
       callElection: (voter, ended) => ask([voter], (process) => this.#campaign(process, ended.raftTerm)),
-      readRight: (endpoints) => ask(endpoints, (process) => led(process).log.right),
-      giveRight: (endpoints, holder, revision) =>
+      readLease: (endpoints) => ask(endpoints, (process) => led(process).log.right),
+      grantLease: (endpoints, holder, revision) =>
         ask(endpoints, (process) => {
           const cluster = led(process);
           const { log } = cluster;

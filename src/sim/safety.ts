@@ -105,7 +105,7 @@ export class SafetyChecker {
     const { inCharge } = this.#world.store;
     if (inCharge !== null && inCharge !== place) this.#broken(`${place} ${what} while ${inCharge} is active`);
     // An effect that was already due when the pause was requested is issued before the pause is stored.
-    if (this.#world.store.orders.isPaused) this.#broken(`${place} ${what} while the cluster is paused`);
+    if (this.#world.store.commands.isPaused) this.#broken(`${place} ${what} while the cluster is paused`);
   }
 
   /** Checks that the remaining voters still form a quorum after a daemon kills this container. */

@@ -40,7 +40,7 @@ export class SimStore {
   frameworkId: string | null = null;
   readonly intents = new Map<string, LaunchIntent>();
   names: NameTable = [];
-  orders: StoredCommands = defaultCommands;
+  commands: StoredCommands = defaultCommands;
   rollout: Rollout | undefined;
   /** Rejects the daemon's writes while reads and leases keep working, as after enabling authentication or with a full disk. */
   refusesWrites = false;
@@ -180,7 +180,7 @@ export class SimStore {
       if (taken) aliveUntilMs = requestedAtMs + leaseMs;
       return taken;
     };
-    const keepAlive = (callbacks: Parameters<ClusterStore['takeCharge']>[0]): void => {
+    const keepAlive = (callbacks: Parameters<ClusterStore['acquireLease']>[0]): void => {
       const expire = (why: string): void => {
         if (isClosed) return;
         if (callbacks.mayRegain?.() !== true) return callbacks.onDeposed(why);
@@ -222,7 +222,7 @@ export class SimStore {
       clock.setTimeout(renew, daemonLeaseMs / 3);
     };
     return {
-      takeCharge: async (callbacks) => {
+      acquireLease: async (callbacks) => {
         while (!(await take())) {
           await new Promise<void>((resolve) => clock.setTimeout(resolve, 200));
           callbacks.signal.throwIfAborted();
@@ -237,10 +237,10 @@ export class SimStore {
           intents: [...this.intents.values()],
           names: this.names,
           route: this.route,
-          orders: this.orders,
+          commands: this.commands,
           ...(this.rollout !== undefined && { rollout: this.rollout }),
         })),
-      peek: () => call(() => ({ route: this.route, intents: [...this.intents.values()], orders: this.orders })),
+      peek: () => call(() => ({ route: this.route, intents: [...this.intents.values()], commands: this.commands })),
       saveFrameworkId: (frameworkId) =>
         write(() => {
           this.frameworkId = frameworkId;
@@ -258,9 +258,9 @@ export class SimStore {
         write(() => {
           this.names = names;
         }),
-      saveOrders: (orders) =>
+      saveCommands: (commands) =>
         write(() => {
-          this.orders = orders;
+          this.commands = commands;
         }),
       saveRollout: (rollout) =>
         write(() => {
@@ -275,7 +275,7 @@ export class SimStore {
           }
           this.route = next;
         }),
-      gatewaysFollowed: (epoch, signal) =>
+      awaitGateways: (epoch, signal) =>
         this.#network.call(
           from,
           storePlace,
@@ -318,7 +318,7 @@ export class SimStore {
           this.intents.clear();
           this.frameworkId = null;
           this.names = [];
-          this.orders = defaultCommands;
+          this.commands = defaultCommands;
           this.rollout = undefined;
         }),
       close: async () => {

@@ -55,10 +55,10 @@ export function watchedPorts({ store, scheduler, etcd, shell }: Ports, { effect,
       remove: change('removes a member', (endpoints, memberId) => etcd.remove(endpoints, memberId)),
       moveLeader: checked('moves the leader', (leader, memberId) => etcd.moveLeader(leader, memberId)),
       callElection: checked('calls an election', (voter, deadLeader) => etcd.callElection(voter, deadLeader)),
-      giveRight: (endpoints, holder, revision) => {
+      grantLease: (endpoints, holder, revision) => {
         // Revoking the lease is not checked, because a standby may do that.
         if (holder !== null) effect('grants the serving lease');
-        return etcd.giveRight(endpoints, holder, revision);
+        return etcd.grantLease(endpoints, holder, revision);
       },
     },
     shell: {
@@ -72,7 +72,7 @@ export function watchedPorts({ store, scheduler, etcd, shell }: Ports, { effect,
       startJupyter: checked('starts Jupyter', (node, signal, roster) => shell.startJupyter(node, signal, roster)),
       sendRoster: checked('sends a roster', (node, roster, signal) => shell.sendRoster(node, roster, signal)),
       saveKernels: checked('interrupts kernels', (node, deadline, signal) => shell.saveKernels(node, deadline, signal)),
-      tend: checked('runs a health check', (node, options, signal) => shell.tend(node, options, signal)),
+      checkHealth: checked('runs a health check', (node, options, signal) => shell.checkHealth(node, options, signal)),
       stopJupyter: checked('stops Jupyter', (node, signal) => shell.stopJupyter(node, signal)),
     },
   };

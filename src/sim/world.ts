@@ -86,7 +86,7 @@ export class SimWorld {
   /** The agents whose disk is full, each with the containers that filled it. */
   readonly fullDisks = new Map<Place, readonly string[]>();
   /** The operator's desired settings. Commands are repeated until the infra etcd has stored them. */
-  orders: StoredCommands = defaultCommands;
+  commands: StoredCommands = defaultCommands;
   /** Agents that stay down even after all faults are over, so that Mesos cannot confirm the death of their containers. */
   readonly deadAgents = new Set<Place>();
   /** Virtual time of the latest fault. */
@@ -260,9 +260,9 @@ export class SimWorld {
   }
 
   /** Sets the operator's desired settings, and repeats the pause, drain and scale commands until they are stored. */
-  give(orders: StoredCommands): void {
-    this.orders = orders;
-    this.#insist(orders);
+  give(commands: StoredCommands): void {
+    this.commands = commands;
+    this.#insist(commands);
   }
 
   /** Simulates `regent recover --yes`. */
@@ -271,21 +271,22 @@ export class SimWorld {
     if (this.daemons.order(this.daemonPlace, { type: 'etcd.recover', taskId: null })) this.log('operator', 'confirms the recovery of etcd');
   }
 
-  #insist(orders: StoredCommands): void {
-    const { orders: stored } = this.store;
-    if (this.orders !== orders || this.daemons.wanted === 0) return;
+  #insist(commands: StoredCommands): void {
+    const { commands: stored } = this.store;
+    if (this.commands !== commands || this.daemons.wanted === 0) return;
     const send = (event: Parameters<SimDaemons['order']>[1]): boolean => this.daemons.order(this.daemonPlace, event);
-    const drain = orders.drained.filter((hostname) => !stored.drained.includes(hostname));
-    const undrain = stored.drained.filter((hostname) => !orders.drained.includes(hostname));
-    const isPauseChanged = stored.isPaused !== orders.isPaused || this.#pauseAskedFor !== orders.isPaused;
-    if (isPauseChanged && send({ type: orders.isPaused ? 'cluster.pause' : 'cluster.resume' })) this.#pauseAskedFor = orders.isPaused;
+    const drain = commands.drained.filter((hostname) => !stored.drained.includes(hostname));
+    const undrain = stored.drained.filter((hostname) => !commands.drained.includes(hostname));
+    const isPauseChanged = stored.isPaused !== commands.isPaused || this.#pauseAskedFor !== commands.isPaused;
+    if (isPauseChanged && send({ type: commands.isPaused ? 'cluster.pause' : 'cluster.resume' })) this.#pauseAskedFor = commands.isPaused;
     for (const hostname of drain) send({ type: 'agent.drain', hostname });
     for (const hostname of undrain) send({ type: 'agent.undrain', hostname });
-    const size = orders.size ?? this.size;
+    const size = commands.size ?? this.size;
     // A scale command that is waiting for etcd to form is not stored yet, but must still be countermanded.
     const isResized = (stored.size ?? this.size) !== size || this.#sizeAskedFor !== size;
     if (isResized && send({ type: 'cluster.scale', size })) this.#sizeAskedFor = size;
-    if (isPauseChanged || drain.length + undrain.length > 0 || isResized) this.clock.setTimeout(() => this.#insist(orders), commandRetryMs);
+    if (isPauseChanged || drain.length + undrain.length > 0 || isResized)
+      this.clock.setTimeout(() => this.#insist(commands), commandRetryMs);
   }
 
   /** Re-evaluates etcd and Mesos. Call it after each change to which places can reach each other. */

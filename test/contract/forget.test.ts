@@ -23,7 +23,7 @@ describe('the containers that died with the machine', { skip: noEtcd }, () => {
 
   const daemon = async (): Promise<ClusterStore> => {
     const store = createClusterStore({ endpoints: infraEtcd, clusterName: name, keyFile: join(stateDir, 'key'), leaseTtlSeconds: 1 });
-    await store.takeCharge({ signal: AbortSignal.timeout(5_000), onDeposed: () => undefined });
+    await store.acquireLease({ signal: AbortSignal.timeout(5_000), onDeposed: () => undefined });
     return store;
   };
 

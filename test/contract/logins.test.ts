@@ -107,7 +107,7 @@ function cases(): void {
     await paused.close();
     await until('sshd has reloaded', () => logIn(first, 'regent', 'c-1') === 'regent');
     bothLogIn();
-    await shell.tend(second, { mayServe: true }, never);
+    await shell.checkHealth(second, { mayServe: true }, never);
   });
 
   test('the notebook user cannot log in as root, not even to its own container', () => {
@@ -171,18 +171,18 @@ function cases(): void {
     const certificate = (): string => second.real.inside('cat /etc/ssh/ssh_user_regent-cert.pub');
     const before = certificate();
     skewMs = 0.4 * hourMs;
-    await shell.tend(second, { mayServe: true }, never);
+    await shell.checkHealth(second, { mayServe: true }, never);
     assert.equal(certificate(), before);
     skewMs = 0.6 * hourMs;
-    await shell.tend(second, { mayServe: true }, never);
+    await shell.checkHealth(second, { mayServe: true }, never);
     assert.notEqual(certificate(), before);
     skewMs = 0;
-    await shell.tend(second, { mayServe: true }, never);
+    await shell.checkHealth(second, { mayServe: true }, never);
     bothLogIn();
   });
 
   for (const [daemon, resume] of [
-    ['a daemon that was suspended', () => Promise.all([first, second].map((node) => shell.tend(node, { mayServe: true }, never)))],
+    ['a daemon that was suspended', () => Promise.all([first, second].map((node) => shell.checkHealth(node, { mayServe: true }, never)))],
     [
       'a daemon that was down',
       () => {
@@ -193,7 +193,7 @@ function cases(): void {
   ] as const) {
     test(`${daemon} for longer than the certificates' lifetime reissues them when it resume`, async () => {
       skewMs = -2 * hourMs;
-      await Promise.all([first, second].map((node) => shell.tend(node, { mayServe: true }, never)));
+      await Promise.all([first, second].map((node) => shell.checkHealth(node, { mayServe: true }, never)));
       assert.match(logIn(first, 'regent', 'c-1'), /expired/);
       skewMs = 0;
       await resume();

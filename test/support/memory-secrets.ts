@@ -12,6 +12,6 @@ export function memorySecrets(): Pick<ClusterStore, 'secret' | 'replaceSecret' |
       return secret;
     },
     replaceSecret: async (name, secret) => void secrets.set(name, secret),
-    load: async () => ({ generation: '0', frameworkId: null, intents: [], names: [], route: initialRoute, orders: defaultCommands }),
+    load: async () => ({ generation: '0', frameworkId: null, intents: [], names: [], route: initialRoute, commands: defaultCommands }),
   };
 }

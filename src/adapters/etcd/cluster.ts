@@ -93,13 +93,13 @@ export function createEtcdCluster(members: Pick<EtcdAuthority, 'issueClient'>, s
 
     callElection: (voter, deadLeader) => callElection(clients.access, voter, deadLeader),
 
-    async readRight(endpoints) {
+    async readLease(endpoints) {
       const { kvs } = await tryEndpoints(endpoints, (client) => client.get(servingLeaseKey).options(shortDeadline()).exec());
       const [current] = kvs;
       return { holder: current?.value.toString() || null, revision: current?.mod_revision ?? '0' };
     },
 
-    async giveRight(endpoints, holder, revision) {
+    async grantLease(endpoints, holder, revision) {
       const { succeeded, header } = await tryEndpoints(endpoints, (client) =>
         despiteQuota(client, shortDeadline, () =>
           client

@@ -30,7 +30,7 @@ export function healthCommands(
   pool: ConnectionPool,
   credentials: Credentials,
   { standby }: HealthOptions,
-): Pick<NodeShell, 'tend' | 'probeStorage'> {
+): Pick<NodeShell, 'checkHealth' | 'probeStorage'> {
   let probes = 0;
   return {
     async probeStorage(node, signal) {
@@ -39,7 +39,7 @@ export function healthCommands(
       await pool.run(node, 'probing the storage', script('probe-storage', ...flags), signal);
     },
 
-    async tend(node, { mayServe }, signal) {
+    async checkHealth(node, { mayServe }, signal) {
       await credentials.repair(node, signal);
       const mode = !mayServe && standby === 'warm' ? await jupyterMode(pool, node, signal) : null;
       if (mode === 'serving') await stopJupyter(pool, node, signal);

@@ -13,7 +13,7 @@ import { lastLine, printable } from './output.ts';
 import type { ConnectionPool } from './pool.ts';
 import { script } from './scripts.ts';
 
-type JupyterCommands = Pick<NodeShell, 'startJupyter' | 'sendRoster' | 'stopJupyter' | 'lookAtJupyter' | 'explainJupyter'>;
+type JupyterCommands = Pick<NodeShell, 'startJupyter' | 'sendRoster' | 'stopJupyter' | 'probeJupyter' | 'diagnoseJupyter'>;
 
 type ControlCommand = 'look' | 'serve' | 'end' | `${'serve' | 'roster'} ${string}`;
 
@@ -90,20 +90,20 @@ export function jupyterCommands(pool: ConnectionPool, credentials: Credentials, 
 
     stopJupyter: (node, signal) => stopJupyter(pool, node, signal),
 
-    async lookAtJupyter(node, signal) {
-      if ((await checkLogin(node, signal)) === 200) return 'answers';
+    async probeJupyter(node, signal) {
+      if ((await checkLogin(node, signal)) === 200) return 'responsive';
       if ((await jupyterMode(pool, node, signal)) === 'warm') return 'down';
       const status = await pool.run(node, 'checking Jupyter', script('jupyter-service', 'status'), signal);
-      return status.startsWith('down:') ? 'down' : 'silent';
+      return status.startsWith('down:') ? 'down' : 'unresponsive';
     },
 
-    async explainJupyter(node, signal) {
+    async diagnoseJupyter(node, signal) {
       const connection = await pool.connection(node, signal);
       const storage = await connection.run(script('probe-storage', 'timeout', String(storageTimeoutS)), { signal });
-      if (storage.exitCode !== 0) return { isStorage: true, words: lastLine(storage.stderr) || 'it does not answer in time' };
+      if (storage.exitCode !== 0) return { isStorage: true, reason: lastLine(storage.stderr) || 'it does not answer in time' };
       const { stdout } = await connection.run(script('jupyter-log'), { signal });
       const [exit = '', ...log] = stdout.split('\n');
-      return { isStorage: false, words: printable(summarizeFailure(log.join('\n'), parseDeath(exit)), 400) };
+      return { isStorage: false, reason: printable(summarizeFailure(log.join('\n'), parseDeath(exit)), 400) };
     },
   };
 }

@@ -57,7 +57,7 @@ export function createNodeShell(options: NodeShellOptions): NodeShell & TokenCom
     ...healthCommands(pool, credentials, options),
     // These wait for Jupyter before they start or stop it, and another daemon may take over meanwhile. So each step checks the lease.
     startJupyter: jupyterCommands(fencedPool, credentials, checkLogin).startJupyter,
-    tend: healthCommands(fencedPool, credentials, options).tend,
+    checkHealth: healthCommands(fencedPool, credentials, options).checkHealth,
 
     async provision(node, { expectedFingerprint, keepsJupyter }, signal) {
       const hostKeyFingerprint = await pool.pin(node, expectedFingerprint, signal);

@@ -10,7 +10,7 @@ import type { Authority } from './authority.ts';
 
 export interface RenewalOptions {
   readonly authority: Pick<Authority, 'renew'>;
-  readonly shell: Pick<NodeShell, 'tend'>;
+  readonly shell: Pick<NodeShell, 'checkHealth'>;
   /** Returns the current containers. */
   readonly nodes: () => readonly Node[];
   /** Called after each step. */
@@ -39,7 +39,7 @@ export async function renewKeys({ authority, shell, nodes, report, signal, withi
       const outcomes = await Promise.all(
         missing().map(async (node) => {
           try {
-            await shell.tend(node, { mayServe: true }, AbortSignal.any([signal, AbortSignal.timeout(withinMs)]));
+            await shell.checkHealth(node, { mayServe: true }, AbortSignal.any([signal, AbortSignal.timeout(withinMs)]));
             updated.add(node.taskId);
             return null;
           } catch (error) {

@@ -13,7 +13,7 @@ import { listState } from './list-state.ts';
 import { createRouteStore } from './route-store.ts';
 import { createSecretStore } from './secret-store.ts';
 import { createTamperCheck } from './tamper-check.ts';
-import { isCorrupt, parseFrameworkId, parseIntent, parseNames, parseOrders, parseRollout, readValue } from './values.ts';
+import { isCorrupt, parseFrameworkId, parseIntent, parseNames, parseCommands, parseRollout, readValue } from './values.ts';
 
 export function createClusterStore(options: ClusterStoreOptions): ClusterStore & IncidentStore {
   const connection = connect(options);
@@ -29,18 +29,18 @@ export function createClusterStore(options: ClusterStoreOptions): ClusterStore &
     ...route,
     ...createSecretStore(connection, writes),
     ...createIncidentStore(connection, lock),
-    takeCharge: (callbacks) => lock.acquire(callbacks, restore),
+    acquireLease: (callbacks) => lock.acquire(callbacks, restore),
     holdsLease: lock.isHeld,
     close: lock.release,
-    gatewaysFollowed: (epoch, signal) => awaitGateways(connection, epoch, signal),
+    awaitGateways: (epoch, signal) => awaitGateways(connection, epoch, signal),
 
     async load(): Promise<StoredCluster> {
       await checkFormat();
-      const [frameworkId, names, route, orders, rollout, intents, secrets] = await Promise.all([
+      const [frameworkId, names, route, commands, rollout, intents, secrets] = await Promise.all([
         etcd.get(key.frameworkId),
         etcd.get(key.names),
         etcd.get(key.route),
-        etcd.get(key.orders),
+        etcd.get(key.commands),
         etcd.get(key.rollout),
         etcd.list(key.intents),
         etcd.list(key.secrets),
@@ -48,7 +48,7 @@ export function createClusterStore(options: ClusterStoreOptions): ClusterStore &
       const stored = {
         frameworkId: frameworkId === null ? null : readValue(frameworkId, parseFrameworkId),
         names: names === null ? [] : readValue(names, parseNames),
-        orders: orders === null ? defaultCommands : readValue(orders, parseOrders),
+        commands: commands === null ? defaultCommands : readValue(commands, parseCommands),
         ...(rollout !== null && { rollout: readValue(rollout, parseRollout) }),
         intents: intents.keys.map((entry) => readIntent(entry)),
       };
@@ -66,7 +66,7 @@ export function createClusterStore(options: ClusterStoreOptions): ClusterStore &
         );
       // Without the lock, the generation and the route below are placeholders, on which a daemon must never act.
       if (lock.isRegaining) lock.require();
-      const trusted = [frameworkId, names, orders, rollout, known === null ? null : route].filter((found) => found !== null);
+      const trusted = [frameworkId, names, commands, rollout, known === null ? null : route].filter((found) => found !== null);
       mirror.recordRead([...trusted, ...intents.keys, ...secrets.keys]);
       return {
         generation: lock.charge === null ? '0' : intents.revision,
@@ -77,10 +77,10 @@ export function createClusterStore(options: ClusterStoreOptions): ClusterStore &
 
     async peek() {
       const { keys } = await listState(etcd, connection.prefix).catch(unreachable);
-      const [route, orders] = [key.route, key.orders].map((path) => keys.find((found) => found.key === path));
+      const [route, commands] = [key.route, key.commands].map((path) => keys.find((found) => found.key === path));
       return {
         route: (route && readVerifiedRoute(route)) ?? initialRoute,
-        orders: orders === undefined ? defaultCommands : readValue(orders, parseOrders),
+        commands: commands === undefined ? defaultCommands : readValue(commands, parseCommands),
         intents: keys.filter((found) => found.key.startsWith(key.intents)).map((found) => readIntent(found)),
       };
     },
@@ -89,7 +89,7 @@ export function createClusterStore(options: ClusterStoreOptions): ClusterStore &
     saveIntent: (intent) => put(`${key.intents}${intent.taskId}`, intent),
     deleteIntent: (taskId) => write([{ delete: `${key.intents}${taskId}` }]),
     saveNames: (names) => put(key.names, names),
-    saveOrders: (orders) => put(key.orders, orders),
+    saveCommands: (commands) => put(key.commands, commands),
     saveRollout: (rollout) => put(key.rollout, rollout),
 
     async erase() {
@@ -104,7 +104,7 @@ export function createClusterStore(options: ClusterStoreOptions): ClusterStore &
           ...keys.map(({ key: path }) => ({ delete: path })),
           { delete: key.frameworkId },
           { delete: key.names },
-          { delete: key.orders },
+          { delete: key.commands },
           { delete: key.rollout },
         ];
         mirror.forgetDeleted(operations);

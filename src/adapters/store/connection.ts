@@ -29,7 +29,7 @@ export interface StoreConnection extends Required<Omit<ClusterStoreOptions, 'str
   readonly etcd: EtcdJsonClient;
   readonly prefix: string;
   readonly key: Readonly<
-    Record<'format' | 'daemon' | 'frameworkId' | 'names' | 'route' | 'orders' | 'rollout' | 'intents' | 'gateways' | 'secrets', string>
+    Record<'format' | 'daemon' | 'frameworkId' | 'names' | 'route' | 'commands' | 'rollout' | 'intents' | 'gateways' | 'secrets', string>
   >;
   readonly mirror: Mirror;
   /** Rethrows an error of the client as a `RegentError`. */
@@ -55,7 +55,7 @@ export function connect(options: ClusterStoreOptions): StoreConnection {
     frameworkId: `${prefix}framework-id`,
     names: `${prefix}names`,
     route: storedRouteKey(clusterName),
-    orders: `${prefix}orders`,
+    commands: `${prefix}orders`,
     rollout: `${prefix}rollout`,
     intents: `${prefix}intents/`,
     gateways: `${prefix}gateway/`,

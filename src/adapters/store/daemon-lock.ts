@@ -15,7 +15,7 @@ const settledAfterRenewals = 10;
 /** A daemon that cannot regain its lease for this long is probably cut off, and must stop reporting its stale view. */
 const regainMs = 60_000;
 
-type Callbacks = Parameters<ClusterStore['takeCharge']>[0];
+type Callbacks = Parameters<ClusterStore['acquireLease']>[0];
 
 interface HeldLock {
   readonly createRevision: string;

@@ -66,7 +66,7 @@ export function createFencedWrites(
 
   /** Whether only the active daemon writes this key. */
   const isMirrored = (path: string): boolean =>
-    [key.frameworkId, key.names, key.route, key.orders, key.rollout].includes(path) || path.startsWith(key.intents);
+    [key.frameworkId, key.names, key.route, key.commands, key.rollout].includes(path) || path.startsWith(key.intents);
 
   /** A sealed secret cannot be validated here, so any value other than the mirrored one counts as corrupt. */
   const isReplacedSecret = ({ key: path, value }: { readonly key: string; readonly value: string }): boolean =>

@@ -69,7 +69,7 @@ export const parseNames: Parser<NameTable> = (value) => {
   return new Set(holders).size === holders.length ? (value as NameTable) : undefined;
 };
 
-export const parseOrders: Parser<StoredCommands> = (value) =>
+export const parseCommands: Parser<StoredCommands> = (value) =>
   isRecord(value) &&
   typeof value['isPaused'] === 'boolean' &&
   Array.isArray(value['drained']) &&
@@ -118,7 +118,7 @@ function parserOf(key: string): Parser<unknown> | null {
   if (name === 'framework-id') return parseFrameworkId;
   if (name === 'names') return parseNames;
   if (name === storedRouteName) return parseStoredRoute;
-  if (name === 'orders') return parseOrders;
+  if (name === 'orders') return parseCommands;
   if (name === 'rollout') return parseRollout;
   return name.startsWith('intents/') ? parseIntent : null;
 }

@@ -31,13 +31,13 @@ export const apply: Feature = (daemon) => {
     logLevel: settings.logLevel,
     egress: settings.egress.join(','),
   };
-  const logLevel = ({ orders: { logLevel: level = '' } }: ClusterContext): string =>
+  const logLevel = ({ commands: { logLevel: level = '' } }: ClusterContext): string =>
     level === 'silent' || Object.hasOwn(log.levels.values, level) ? level : settings.logLevel;
   const applied = (): AppliedSettings => ({
     ...fromSpec(settledSpec(toSpec(configured), context().rollout)),
     logLevel: logLevel(context()),
-    egress: egressInEffect(settings, context().orders).join(','),
-    kernels: context().orders.kernels ?? settings.kernels,
+    egress: egressInEffect(settings, context().commands).join(','),
+    kernels: context().commands.kernels ?? settings.kernels,
   });
 
   let isLoaded = false;
@@ -83,7 +83,7 @@ export const apply: Feature = (daemon) => {
     const isStored = (snapshot: Snapshot): boolean => !snapshot.hasTag('savingCommand');
     // A request that resumes a rollout in progress keeps its kernel timeout, unless it sets another one.
     const setsWait = plan.rolloutId !== null && (!plan.isResumed || kernelWaitMs !== undefined);
-    if (!dryRun && setsWait && kernelWaitMs !== context().orders.kernelWaitsMs?.rollout)
+    if (!dryRun && setsWait && kernelWaitMs !== context().commands.kernelWaitsMs?.rollout)
       await command(actor, { type: 'rollout.wait', kernelWaitMs }, isStored);
     if (!dryRun && plan.to.kernels !== undefined && plan.to.kernels !== plan.from.kernels)
       await command(actor, { type: 'kernels.place', placement: plan.to.kernels }, isStored);

@@ -37,7 +37,7 @@ export function egress(
   neighbours: () => readonly Listeners[] = () => [],
 ): Feature {
   return ({ settings, actor, store, authority, shell, nodes, storedNodes, openCalico, emit, afterApply, onStop }) => {
-    const entries = (): readonly string[] => egressInEffect(settings, actor.getSnapshot().context.orders);
+    const entries = (): readonly string[] => egressInEffect(settings, actor.getSnapshot().context.commands);
     let stored: readonly StoredNode[] = [];
     /** Returns the containers with their host keys. Reads the store when the containers change, and during a pause. */
     const readNodes = async (): Promise<readonly StoredNode[]> => {

@@ -7,7 +7,7 @@ import { egressInEffect } from '../settings.ts';
 
 export function hiddenDestinations(own: readonly OwnNetwork[]): Feature {
   return ({ settings, actor, afterApply, extendStatus }) => {
-    const entries = (): readonly string[] => egressInEffect(settings, actor.getSnapshot().context.orders);
+    const entries = (): readonly string[] => egressInEffect(settings, actor.getSnapshot().context.commands);
     let checked: string | undefined;
     let egressWarnings: readonly string[] = [];
 

@@ -97,8 +97,8 @@ function serveJupyter({ actor, shell, log, onStop }: DaemonContext, handle: (act
   }
 
   let serving = { taskId: undefined as string | undefined, stopped: new AbortController() };
-  onSnapshot(actor, ({ context: { roster, exposed } }) => {
-    const node = roster?.hosts.find(({ taskId }) => taskId === exposed.container);
+  onSnapshot(actor, ({ context: { roster, route } }) => {
+    const node = roster?.hosts.find(({ taskId }) => taskId === route.container);
     if (node?.taskId === serving.taskId) return;
     serving.stopped.abort();
     serving = { taskId: node?.taskId, stopped: new AbortController() };

@@ -18,7 +18,7 @@ export function statusReport(probeReplicas: (cluster: string) => Promise<Replica
   return ({ settings, actor, shell, nodes, storedNodes, status, log, onActive, onStop }) => {
     const stopped = new AbortController();
     const pause = (ms: number): Promise<boolean> => delay(ms, true, { signal: stopped.signal }).catch(() => false);
-    const routed = (): string | null => actor.getSnapshot().context.exposed.container;
+    const routed = (): string | null => actor.getSnapshot().context.route.container;
     let replicas: Replicas = 'unknown';
 
     async function report(): Promise<void> {

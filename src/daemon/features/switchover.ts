@@ -23,10 +23,10 @@ export const switchover: Feature = ({ api, actor, status, onEvent, onFullDisk })
     // A daemon that has just taken over does not know the leader yet.
     if (leader !== undefined) await settle((snapshot) => snapshot.context.leader !== null || snapshot.hasTag('paused'), limits.storeMs);
     const wanted = candidate === undefined ? null : findContainer(candidate, status().containers).taskId;
-    const { leader: actual, exposed } = actor.getSnapshot().context;
+    const { leader: actual, route } = actor.getSnapshot().context;
     // The request is a repetition, and has taken effect. The route may have followed already.
     if (leader !== undefined && actual !== null && actual.taskId !== leader && actual.taskId === (wanted ?? actual.taskId))
-      return { epoch: exposed.container === actual.taskId ? exposed.epoch - 1 : exposed.epoch };
+      return { epoch: route.container === actual.taskId ? route.epoch - 1 : route.epoch };
 
     const eventIn = (snapshot: ClusterSnapshot): Extract<ClusterEvent, { type: 'leader.switchover' }> => ({
       type: 'leader.switchover',
@@ -52,10 +52,10 @@ export const switchover: Feature = ({ api, actor, status, onEvent, onFullDisk })
     const failures: string[] = [];
     const unsubscribe = onEvent(({ code, sentence }) => void (code === 'leader.transfer_failed' && failures.push(sentence)));
     actor.send(event);
-    await settle((each) => !each.hasTag('transferringLeadership'), 2 * limits.handOverMs);
+    await settle((each) => !each.hasTag('transferringLeadership'), 2 * limits.transferLeadershipMs);
     unsubscribe();
     if (failures[0] !== undefined) throw new RegentError('REGENT_NOT_DONE', failures[0], { next: 'Run `./regent status`.' });
-    return { epoch: snapshot.context.exposed.epoch };
+    return { epoch: snapshot.context.route.epoch };
   });
 };
 

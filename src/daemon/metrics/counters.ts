@@ -33,7 +33,7 @@ export function startCounters(daemon: DaemonContext): Counters {
   const counters = new Counters();
   daemon.onEvent(({ code }) => counters.observeEvent(code));
   onSnapshot(daemon.actor, (snapshot) => {
-    const routed = snapshot.context.exposed.container;
+    const routed = snapshot.context.route.container;
     counters.observeRoute(routed, snapshot.hasTag('transferringLeadership'));
   });
   return counters;

@@ -61,8 +61,8 @@ export function isSize(value: unknown): value is number {
   return Number.isInteger(value) && (value as number) >= sizes.least && (value as number) <= sizes.most;
 }
 
-export function drain(orders: StoredCommands, hostname: string): StoredCommands {
-  return orders.drained.includes(hostname) ? orders : { ...orders, drained: [...orders.drained, hostname].toSorted() };
+export function drain(commands: StoredCommands, hostname: string): StoredCommands {
+  return commands.drained.includes(hostname) ? commands : { ...commands, drained: [...commands.drained, hostname].toSorted() };
 }
 
 /**
@@ -70,14 +70,14 @@ export function drain(orders: StoredCommands, hostname: string): StoredCommands 
  * @param waitMs `undefined` restores the default
  */
 export function withKernelWait(
-  { kernelWaitsMs, ...orders }: StoredCommands,
+  { kernelWaitsMs, ...commands }: StoredCommands,
   cause: PlannedCause,
   waitMs: number | undefined,
 ): StoredCommands {
   const waits = Object.entries({ ...kernelWaitsMs, [cause]: waitMs }).filter(([, ms]) => ms !== undefined);
-  return waits.length === 0 ? orders : { ...orders, kernelWaitsMs: Object.fromEntries(waits) };
+  return waits.length === 0 ? commands : { ...commands, kernelWaitsMs: Object.fromEntries(waits) };
 }
 
-export function undrain(orders: StoredCommands, hostname: string): StoredCommands {
-  return { ...orders, drained: orders.drained.filter((each) => each !== hostname) };
+export function undrain(commands: StoredCommands, hostname: string): StoredCommands {
+  return { ...commands, drained: commands.drained.filter((each) => each !== hostname) };
 }

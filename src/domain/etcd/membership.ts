@@ -43,9 +43,9 @@ export type MembershipStep =
   | { readonly kind: 'wait'; readonly why: string }
   | { readonly kind: 'none' };
 
-/** The outcome of an attempt to force a new etcd cluster. `alone`: it was forced from the member of `taskId`. */
+/** The outcome of an attempt to force a new etcd cluster. `forced`: it was forced from the member of `taskId`. */
 export type RecoveryResult =
-  | { readonly kind: 'alone'; readonly taskId: string; readonly revision: string }
+  | { readonly kind: 'forced'; readonly taskId: string; readonly revision: string }
   /** Nothing was forced, because a majority exists or may exist. */
   | { readonly kind: 'unchanged'; readonly why: string }
   /** The majority is dead, and an operator must accept the possible loss. */
@@ -54,7 +54,7 @@ export type RecoveryResult =
   | { readonly kind: 'voteless'; readonly taskIds: readonly string[] };
 
 /** The outcome of a recovery that an operator has confirmed, which is never deferred. */
-export type ConfirmedRecovery = Extract<RecoveryResult, { readonly kind: 'alone' | 'voteless' }>;
+export type ConfirmedRecovery = Extract<RecoveryResult, { readonly kind: 'forced' | 'voteless' }>;
 
 /**
  * Returns the initial member list of an etcd cluster that has lost some initial members while others may survive. They may have elected a

@@ -24,30 +24,30 @@ const avoidanceThreshold = 2;
 
 /** Updates an agent's failure record from a container's report: a failed launch adds to it, and a successful join clears it. */
 export function noteOutcome(
-  troubles: LaunchFailuresByAgent,
+  launchFailures: LaunchFailuresByAgent,
   before: ContainerReport | undefined,
   now: ContainerReport,
 ): LaunchFailuresByAgent {
   const { agentId } = now;
-  if (agentId === null || before?.taskId !== now.taskId || !isStarting(before)) return troubles;
-  if (now.phase === 'member') return without(troubles, agentId);
-  if (now.phase !== 'lost' && now.phase !== 'condemned') return troubles;
+  if (agentId === null || before?.taskId !== now.taskId || !isStarting(before)) return launchFailures;
+  if (now.phase === 'member') return without(launchFailures, agentId);
+  if (now.phase !== 'lost' && now.phase !== 'condemned') return launchFailures;
   // Mesos rescinded the offer before the launch arrived, which is not the agent's fault.
-  if (now.why.includes('REASON_INVALID_OFFERS')) return troubles;
-  const { failures = 0, weight = 0 } = troubles[agentId] ?? {};
+  if (now.why.includes('REASON_INVALID_OFFERS')) return launchFailures;
+  const { failures = 0, weight = 0 } = launchFailures[agentId] ?? {};
   const trouble = { hostname: now.hostname ?? agentId, failures: failures + 1, weight: weight + weights[now.phase], why: now.why };
-  return { ...troubles, [agentId]: trouble };
+  return { ...launchFailures, [agentId]: trouble };
 }
 
 /** Returns the agent's placement penalty: its failure weight, or 0 below the threshold. */
-export function penaltyOf(troubles: LaunchFailuresByAgent, agentId: string): number {
-  const weight = troubles[agentId]?.weight ?? 0;
+export function penaltyOf(launchFailures: LaunchFailuresByAgent, agentId: string): number {
+  const weight = launchFailures[agentId]?.weight ?? 0;
   return weight < avoidanceThreshold ? 0 : weight;
 }
 
 /** Returns the ids of the agents that placement avoids if it has an alternative. */
-export function avoidedAgents(troubles: LaunchFailuresByAgent): readonly string[] {
-  return Object.keys(troubles).filter((agentId) => penaltyOf(troubles, agentId) > 0);
+export function avoidedAgents(launchFailures: LaunchFailuresByAgent): readonly string[] {
+  return Object.keys(launchFailures).filter((agentId) => penaltyOf(launchFailures, agentId) > 0);
 }
 
 /** Reports which agent is avoided, and why. */
@@ -60,7 +60,7 @@ function isStarting({ phase, etcdStarted }: ContainerReport): boolean {
   return phase === 'joining' || (!etcdStarted && (phase === 'launching' || phase === 'provisioning'));
 }
 
-function without(troubles: LaunchFailuresByAgent, agentId: string): LaunchFailuresByAgent {
-  if (troubles[agentId] === undefined) return troubles;
-  return Object.fromEntries(Object.entries(troubles).filter(([id]) => id !== agentId));
+function without(launchFailures: LaunchFailuresByAgent, agentId: string): LaunchFailuresByAgent {
+  if (launchFailures[agentId] === undefined) return launchFailures;
+  return Object.fromEntries(Object.entries(launchFailures).filter(([id]) => id !== agentId));
 }

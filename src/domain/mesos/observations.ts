@@ -20,22 +20,22 @@ export interface ReachableNode {
   readonly address: string;
 }
 
-/** The result of a Jupyter probe. `silent`: Jupyter did not respond, but its supervisor did not report it down either. */
-export type JupyterProbeResult = 'answers' | 'silent' | 'down';
+/** The result of a Jupyter probe. `unresponsive`: Jupyter did not respond, but its supervisor did not report it down either. */
+export type JupyterProbeResult = 'responsive' | 'unresponsive' | 'down';
 
-/** The result of a request to stop Jupyter. `unseen`: the container is unreachable, so the stop is unconfirmed. */
-export type JupyterStopResult = 'ended' | 'unseen';
+/** The result of a request to stop Jupyter. `unreachable`: the container is unreachable, so the stop is unconfirmed. */
+export type JupyterStopResult = 'stopped' | 'unreachable';
 
 /** Why a Jupyter did not start. */
 export interface JupyterFailure {
   /** Whether Jupyter's user cannot use the share, which is not the container's fault. */
   readonly isStorage: boolean;
   /** The error from Jupyter's log or from the storage probe; never empty. */
-  readonly words: string;
+  readonly reason: string;
 }
 
-/** The result of probing the share through a container. `unseen`: the container is unreachable, so the share's state is unknown. */
-export type StorageProbeResult = 'there' | 'unseen';
+/** The result of probing the share through a container. `unreachable`: the container is unreachable, so the share's state is unknown. */
+export type StorageProbeResult = 'available' | 'unreachable';
 
 /** The events of a Mesos subscription, named after those of the scheduler API. */
 export type SubscriptionEvent =

@@ -31,10 +31,10 @@ export function watchFailovers(actor: Actor<typeof clusterMachine>, { now, refus
   actor.on('decision', (event) => publish(tracker.noteEvent(event, now())));
   const next = (snapshot: ClusterSnapshot): void => {
     if (!snapshot.hasTag('serving')) return;
-    const { stored, exposed, healthy, leader, reports } = snapshot.context;
+    const { stored, route, healthy, leader, reports } = snapshot.context;
     if (stored !== loaded) tracker.resume(stored.route, lastHostOf(stored), refusingSinceMs() ?? now());
     loaded = stored;
-    const routed = exposed.container ?? '';
+    const routed = route.container ?? '';
     // Gateways hold new requests as soon as another container leads. The route counts as open until those in flight have finished.
     isServed = healthy.includes(routed) && (leader?.taskId ?? routed) === routed && !snapshot.hasTag('jupyterUnresponsive');
     if (failover !== snapshot.children.failover) {
@@ -44,7 +44,7 @@ export function watchFailovers(actor: Actor<typeof clusterMachine>, { now, refus
     }
     const atMs = now();
     notePhase(snapshot, atMs);
-    publish(tracker.noteRoute({ ...exposed, isServed }, reportOfTask(reports, routed)?.hostname ?? null, atMs));
+    publish(tracker.noteRoute({ ...route, isServed }, reportOfTask(reports, routed)?.hostname ?? null, atMs));
   };
   // The actor's owner reports its errors. Without a callback, XState would rethrow them.
   actor.subscribe({ next, error: () => undefined });

@@ -7,7 +7,7 @@ import type { JupyterRoute } from '../../domain/jupyter/jupyter-route.ts';
 import { closing, jupyterPort, opening } from '../../domain/jupyter/jupyter-route.ts';
 import type { ReachableNode } from '../../domain/mesos/observations.ts';
 import { failoverMachine } from '../../machines/failover/failover.machine.ts';
-import { routeActorIds, type FailoverContext as CoreContext } from '../../machines/failover/setup.ts';
+import type { FailoverContext as CoreContext } from '../../machines/failover/setup.ts';
 import { runningTimers } from '../engine/world.ts';
 import { containersId } from './containers.machine.ts';
 import { speech, type RouteMessage, type MessageOf, type Outcome } from './messages.ts';
@@ -26,7 +26,7 @@ const core = failoverMachine.provide({
     reportJupyterFailing: noop,
     reportStopFailure: noop,
     reportStartFailure: noop,
-    condemnHost: noop,
+    evictJupyterHost: noop,
   },
 });
 
@@ -36,9 +36,7 @@ export interface Core {
   readonly context: CoreContext;
 }
 
-type Slot = 'closeRoute' | 'openRoute' | 'readRoute' | 'gatewaysFollow';
-
-const actorIds: Readonly<Record<Slot, string>> = { ...routeActorIds, gatewaysFollow: 'gatewaysFollow' };
+type Slot = 'closeRoute' | 'openRoute' | 'readRoute' | 'awaitGateways';
 
 export interface DaemonContext {
   readonly id: string;
@@ -83,7 +81,7 @@ const isFencing = ({ value }: Pick<Core, 'value'>): boolean => JSON.stringify(va
 /** The start or stop of Jupyter that is in progress, if any. */
 export function actsOn(at: Core): { readonly slot: 'stopJupyter' | 'startJupyter'; readonly node: string } | null {
   const { value, context } = at;
-  const node = value === 'starting' ? context.leader : isAt(at, 'stopping') ? context.host : null;
+  const node = value === 'starting' ? context.leader : isAt(at, 'stopping') ? context.jupyterHost : null;
   return node === null ? null : { slot: value === 'starting' ? 'startJupyter' : 'stopJupyter', node: node.taskId };
 }
 
@@ -107,16 +105,16 @@ function requestOf(
     }
     case 'readRoute':
       return { type: 'readExposure', ...addressed };
-    case 'gatewaysFollow':
+    case 'awaitGateways':
       return { type: 'awaitGateways', ...addressed, epoch };
   }
 }
 
 const isSlot = (name: string | undefined): name is Slot =>
-  name === 'closeRoute' || name === 'openRoute' || name === 'readRoute' || name === 'gatewaysFollow';
+  name === 'closeRoute' || name === 'openRoute' || name === 'readRoute' || name === 'awaitGateways';
 
 /** The request that is pending in each of these states. */
-const requestByState = { closing: 'closeRoute', opening: 'openRoute', reading: 'readRoute', lettingGo: 'gatewaysFollow' } as const;
+const requestByState = { closing: 'closeRoute', opening: 'openRoute', reading: 'readRoute', lettingGo: 'awaitGateways' } as const;
 const pendingRequestIn = (at: Pick<Core, 'value'>): Slot | null =>
   Object.entries(requestByState).find(([state]) => isAt(at, state))?.[1] ?? null;
 
@@ -156,7 +154,7 @@ function dispatch(context: DaemonContext, event: EventObject | null, isAnswer = 
   const [started, more] = transition(
     core,
     next as never,
-    { type: 'xstate.done.actor.giveRight', output: null } as never,
+    { type: 'xstate.done.actor.grantLease', output: null } as never,
   ) as unknown as Transition;
   const { holder } = next.context as CoreContext;
   const outcome = toOutcome(context, [started, [...actions, ...more]], isAnswer);
@@ -177,8 +175,8 @@ function outcomeOf(context: DaemonContext, event: DaemonEvent): Outcome<DaemonCo
       return dispatch(
         context,
         (event.type === 'done'
-          ? { type: `xstate.done.actor.${actorIds[asked]}`, output: event.route }
-          : { type: `xstate.error.actor.${actorIds[asked]}`, error: new Error(event.why) }) as unknown as EventObject,
+          ? { type: `xstate.done.actor.${asked}`, output: event.route }
+          : { type: `xstate.error.actor.${asked}`, error: new Error(event.why) }) as unknown as EventObject,
         true,
       );
     case 'leader.changed':
@@ -186,7 +184,7 @@ function outcomeOf(context: DaemonContext, event: DaemonEvent): Outcome<DaemonCo
     case 'jupyter.done': {
       const act = context.core === null ? null : actsOn(context.core);
       if (act === null) return { context: {} };
-      const outcome = dispatch(context, { type: `xstate.done.actor.${act.slot}`, output: 'ended' } as EventObject);
+      const outcome = dispatch(context, { type: `xstate.done.actor.${act.slot}`, output: 'stopped' } as EventObject);
       const sentence = `${id} has ${act.slot === 'startJupyter' ? 'started' : 'stopped'} Jupyter on ${act.node}.`;
       const effect = { type: act.slot, from: id, to: containersId, container: act.node };
       return withEffect(context, { ...outcome, sentences: [sentence, ...(outcome.sentences ?? [])] }, effect);

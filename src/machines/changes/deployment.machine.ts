@@ -43,7 +43,7 @@ export const deploymentMachine = setup({
     makePlan: promiseSlot<Outline, Position>('makePlan'),
     approvePlan: promiseSlot<boolean, Position>('approvePlan'),
     lockHosts: promiseSlot<void, Position>('lockHosts'),
-    supplyHosts: promiseSlot<void, Position>('supplyHosts'),
+    uploadToHosts: promiseSlot<void, Position>('uploadToHosts'),
     vacateHosts: promiseSlot<void, Position>('vacateHosts'),
     recordStage: promiseSlot<void, Position>('recordStage'),
     retireHosts: promiseSlot<void, Position>('retireHosts'),
@@ -51,7 +51,7 @@ export const deploymentMachine = setup({
     awaitOthers: promiseSlot<void, Position>('awaitOthers'),
     restartHost: promiseSlot<void, Position>('restartHost'),
     finishPass: promiseSlot<void, Position>('finishPass'),
-    settleStage: promiseSlot<void, Position>('settleStage'),
+    awaitJupyter: promiseSlot<void, Position>('awaitJupyter'),
   },
   guards: {
     isApproved: (_, answer: boolean) => answer,
@@ -95,7 +95,7 @@ export const deploymentMachine = setup({
     locking: { meta: labels.locking, invoke: { ...step, id: 'lockHosts', src: 'lockHosts', onDone: 'supplying' }, after: shortDeadline },
     supplying: {
       meta: labels.supplying,
-      invoke: { ...step, id: 'supplyHosts', src: 'supplyHosts', onDone: 'vacating' },
+      invoke: { ...step, id: 'uploadToHosts', src: 'uploadToHosts', onDone: 'vacating' },
       after: longDeadline,
     },
     vacating: {
@@ -155,8 +155,8 @@ export const deploymentMachine = setup({
       meta: labels.settling,
       invoke: {
         ...step,
-        id: 'settleStage',
-        src: 'settleStage',
+        id: 'awaitJupyter',
+        src: 'awaitJupyter',
         onDone: [{ guard: 'hasNextStage', target: 'vacating', actions: 'nextStage' }, { target: 'deployed' }],
       },
       after: longDeadline,

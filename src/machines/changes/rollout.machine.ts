@@ -67,7 +67,7 @@ export const rolloutMachine = rollout.createMachine({
       states: {
         waiting: {
           meta: labels.waiting,
-          exit: 'pickSubject',
+          exit: 'selectContainer',
           always: [
             { guard: when('fail'), target: '#rollout.saving', actions: { type: 'rollBack', params: stepFailure } },
             { guard: when('blocked'), target: 'blocked' },
@@ -84,8 +84,8 @@ export const rolloutMachine = rollout.createMachine({
             },
           ],
         },
-        replacingFollower: { meta: labels.replacingFollower, entry: 'retire', exit: 'retireNone', always: during('replaceFollower') },
-        replacingLeader: { meta: labels.replacingLeader, entry: 'retire', exit: 'retireNone', always: during('replaceLeader') },
+        replacingFollower: { meta: labels.replacingFollower, entry: 'retire', exit: 'cancelRetirement', always: during('replaceFollower') },
+        replacingLeader: { meta: labels.replacingLeader, entry: 'retire', exit: 'cancelRetirement', always: during('replaceLeader') },
         blocked: {
           meta: labels.blocked,
           description: 'An overload stretches the deadline, so it restarts when one begins or ends.',

@@ -79,9 +79,9 @@ export const rollout = setup({
       const event = phaseEvent(context.rollout);
       if (event !== null) enqueue.sendParent(reported(event));
     }),
-    pickSubject: assign({ subject: ({ context }) => subjectOf(stepOf(context)) }),
+    selectContainer: assign({ subject: ({ context }) => subjectOf(stepOf(context)) }),
     retire: sendParent(({ context }): RolloutToCluster => ({ type: 'rollout.retiring', taskId: context.subject })),
-    retireNone: sendParent((): RolloutToCluster => ({ type: 'rollout.retiring', taskId: null })),
+    cancelRetirement: sendParent((): RolloutToCluster => ({ type: 'rollout.retiring', taskId: null })),
     notePassed: enqueueActions(({ context, enqueue }) => {
       const { taskId } = nodeToCheck(context);
       enqueue.assign({ checked: [...context.checked, taskId], failures: [] });

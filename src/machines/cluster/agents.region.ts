@@ -11,7 +11,7 @@ export const agents = chart.createStateConfig({
       meta: labels.distrusted,
       description: 'Agents on which launches failed are avoided for a limited time, while others have capacity.',
       always: { guard: not('hasAvoidedAgents'), target: 'trusted' },
-      after: { distrustMs: { target: 'trusted', actions: 'readmitAgents' } },
+      after: { avoidAgentMs: { target: 'trusted', actions: 'readmitAgents' } },
     },
   },
 });

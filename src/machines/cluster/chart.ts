@@ -63,14 +63,14 @@ export const chart = cluster.extend({
     // Mesos has reported every member of a formed cluster dead, so bootstrapping a new one cannot discard live data.
     areAllMembersDead: ({ context }) => isFormed(context) && isEveryMemberDead(context.reports, context.size),
     areAllInitialMembersDead: ({ context }) => !isFormed(context) && isEveryMemberDead(context.reports, context.size),
-    mayAskSurvivor: ({ context }) =>
+    canProbeSurvivors: ({ context }) =>
       context.onQuorumLoss !== 'ask' && isFormed(context) && Object.keys(context.reports).length === context.size,
     mayHaveMajority: ({ context }) => !hasDeadMajority(context),
     isRecovered: ({ context }) => context.leader !== null && !hasDeadMajority(context),
     mustForceNewCluster: ({ context }) => context.onQuorumLoss !== 'ask' && hasDeadMajority(context),
     isForming: ({ context }) => Object.keys(context.published).length === 0,
     shouldRebalance: ({ context }) => shouldRebalance(context),
-    hasRoomElsewhere: ({ context }, { offers }: On<'offers.received'>) => rebalanceMove(context, offers) !== null,
+    hasBetterOffer: ({ context }, { offers }: On<'offers.received'>) => rebalanceMove(context, offers) !== null,
     isRemovalDue: ({ context }) => isRemovalDue(context),
     canRemove: ({ context }) => canRemove(context),
     canSwitchOver: ({ context }, { taskId }: On<'leader.switchover'>) => switchoverObstacle(context, taskId) === null,
@@ -78,7 +78,7 @@ export const chart = cluster.extend({
       isUrgent === true && switchoverObstacle(context, taskId) === null,
     hasStaleRoster: ({ context }) => !isSameRoster(rosterOf(context), context.roster),
     hasShortage: ({ context }) => context.shortage !== '',
-    hasAvoidedAgents: ({ context }) => avoidedAgents(context.troubles).length > 0,
+    hasAvoidedAgents: ({ context }) => avoidedAgents(context.launchFailures).length > 0,
   },
 });
 

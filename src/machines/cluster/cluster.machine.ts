@@ -9,7 +9,7 @@ import type { JupyterRoute } from '../../domain/jupyter/jupyter-route.ts';
 import { sizes } from '../../domain/changes/operator-commands.ts';
 import { agents } from './agents.region.ts';
 import { chart, exitOnFailure } from './chart.ts';
-import { initialContext, containerId, isFormed, sizeOf, takeOver } from './context.ts';
+import { initialContext, containerId, isFormed, sizeOf, contextFromStore } from './context.ts';
 import { leadership } from './leadership.region.ts';
 import { canShrink } from './maintenance.actions.ts';
 import { maintenance } from './maintenance.region.ts';
@@ -38,13 +38,13 @@ export const clusterMachine = chart.createMachine({
       description: 'Only one daemon is active: the previous lease must expire first. Meanwhile a standby fences a lost leader.',
       invoke: [
         {
-          id: 'takeCharge',
-          src: 'takeCharge',
+          id: 'acquireLease',
+          src: 'acquireLease',
           input: {},
           onDone: 'loading',
           onError: { target: 'takingChargeAgain', actions: reportError('daemon.lease_pending') },
         },
-        { id: 'guardRoute', src: 'guardRoute', input: {}, onError: exitOnFailure('guardRoute') },
+        { id: 'fenceLostLeader', src: 'fenceLostLeader', input: {}, onError: exitOnFailure('fenceLostLeader') },
       ],
     },
     takingChargeAgain: retryState('takingCharge', labels.takingCharge),
@@ -58,7 +58,7 @@ export const clusterMachine = chart.createMachine({
         onDone: [
           {
             guard: ({ event, context }) =>
-              event.output.orders.size === null && sizeOf(event.output) > 0 && sizeOf(event.output) !== context.size,
+              event.output.commands.size === null && sizeOf(event.output) > 0 && sizeOf(event.output) !== context.size,
             target: 'refused',
             actions: {
               type: 'report',
@@ -67,13 +67,13 @@ export const clusterMachine = chart.createMachine({
             },
           },
           {
-            guard: ({ event }) => event.output.orders.isPaused,
+            guard: ({ event }) => event.output.commands.isPaused,
             target: '#cluster.paused.holding',
-            actions: assign(({ context, event }) => takeOver(context, event.output)),
+            actions: assign(({ context, event }) => contextFromStore(context, event.output)),
           },
           {
             target: 'serving',
-            actions: assign(({ context, event }) => takeOver(context, event.output)),
+            actions: assign(({ context, event }) => contextFromStore(context, event.output)),
           },
         ],
         onError: { target: 'loadingAgain', actions: reportError('store.load_failed') },
@@ -93,7 +93,7 @@ export const clusterMachine = chart.createMachine({
         { guard: 'hasStaleRoster', actions: 'shareRoster' },
       ],
       invoke: [
-        { id: 'watchCharge', src: 'watchCharge', input: {}, onError: exitOnFailure('watchCharge') },
+        { id: 'watchLease', src: 'watchLease', input: {}, onError: exitOnFailure('watchLease') },
         {
           id: 'mesosSession',
           src: 'mesosSession',
@@ -152,12 +152,12 @@ export const clusterMachine = chart.createMachine({
         'offer.unused': { actions: withEvent('returnOffer') },
         'offer.rescinded': { actions: { type: 'dropOffers', params: ({ event }) => ({ offerId: event.offerId }) } },
         'agent.failed': { actions: withEvent('reconcileAgentTasks') },
-        'agents.leaving': { actions: [withEvent('noteLeaving'), 'releaseEmptyAgents'] },
-        'agent.staying': { actions: withEvent('noteStaying') },
-        'task.changed': { actions: [withEvent('routeTask'), withEvent('trackMarkedGone'), withEvent('settleUnconfirmed')] },
+        'agents.leaving': { actions: [withEvent('noteInverseOffers'), 'releaseEmptyAgents'] },
+        'agent.staying': { actions: withEvent('dropInverseOffer') },
+        'task.changed': { actions: [withEvent('routeTask'), withEvent('trackMarkedGone'), withEvent('dropConfirmedTask')] },
         'tasks.unconfirmed': { actions: 'reconcileUnconfirmed' },
         'member.unresponsive': { actions: withEvent('evictUnresponsive') },
-        'leader.silent': { actions: withEvent('condemnUnresponsiveLeader') },
+        'leader.silent': { actions: withEvent('evictUnresponsiveLeader') },
         'members.healthy': {
           actions: [withEvent('noteHealthy'), 'notifyJoined', 'broadcast', 'grantKills', 'adoptResponding', 'trackSuspects'],
         },
@@ -172,7 +172,7 @@ export const clusterMachine = chart.createMachine({
           ],
         },
         'membership.bootstrap': { actions: withEvent('startInitialMembers') },
-        'membership.formationFailed': { actions: withEvent('condemnFormation') },
+        'membership.formationFailed': { actions: withEvent('evictInitialMembers') },
         'member.start': { actions: withEvent('startJoiningMember') },
         // The expiry of the serving lease fences a slow container's Jupyter, so the failover needs no eviction.
         'service.condemn': [{ guard: withEvent('mayBeSlow') }, { actions: withEvent('condemn') }],

@@ -99,7 +99,7 @@ export const containersActions = {
   }),
 
   /** Evicts a leader that the other members follow but the daemon cannot reach. The gateways next to the daemon cannot reach it either. */
-  condemnUnresponsiveLeader: enqueueWith(({ context, enqueue }, event: On<'leader.silent'>) => {
+  evictUnresponsiveLeader: enqueueWith(({ context, enqueue }, event: On<'leader.silent'>) => {
     const { name } = context.listed.find(({ id }) => id === event.memberId) ?? {};
     const target = name === undefined ? undefined : containerOf(context, name);
     if (name === undefined || target === undefined || !canLose(context.listed, stillHealthy(context.reports, context.healthy), [name]))
@@ -114,7 +114,7 @@ export const containersActions = {
 
   /** Mesos kills all tasks of a removed framework. This closes the route and makes each container wait for its task to exit. */
   stopWithFramework: enqueueWith(({ context, enqueue }, event: On<'session.removed'>) => {
-    const { container } = context.exposed;
+    const { container } = context.route;
     enqueue.sendTo('failover', { type: 'leader.changed', leader: null });
     if (container !== null) enqueue.sendTo('failover', { type: 'jupyter.died', taskId: container });
     for (const { slot } of Object.values(context.reports))
@@ -123,7 +123,7 @@ export const containersActions = {
 
   /** Makes the failover chart close the route, even one that an earlier daemon opened. The routed container must be known to be dead. */
   closeRouteToDeadHost: cluster.enqueueActions(({ context, enqueue }) => {
-    const { container } = context.exposed;
+    const { container } = context.route;
     if (container !== null) enqueue.sendTo('failover', { type: 'container.gone', taskId: container });
   }),
 
@@ -135,7 +135,7 @@ export const containersActions = {
     enqueue.sendTo('membership', { type: 'members.dead' });
   }),
 
-  condemnFormation: enqueueWith(({ context, enqueue }, event: On<'membership.formationFailed'>) => {
+  evictInitialMembers: enqueueWith(({ context, enqueue }, event: On<'membership.formationFailed'>) => {
     for (const { taskId, etcdStarted } of Object.values(context.reports)) {
       const target = containerOf(context, taskId);
       if (!etcdStarted || target === undefined || !event.taskIds.includes(taskId)) continue;

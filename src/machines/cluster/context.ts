@@ -80,7 +80,7 @@ export interface ClusterContext {
   /** The hosts table that each container is known to have, by task id. */
   published: Readonly<Record<string, string>>;
   /** The errors of the containers that failed to write the last published hosts table. */
-  refused: readonly string[];
+  publishErrors: readonly string[];
   /** Tasks whose agents an operator has marked gone. A new daemon learns them by reconciliation. */
   markedGone: readonly string[];
   /** Task ids of the containers that are evicted unless their etcd responds in time. */
@@ -92,7 +92,7 @@ export interface ClusterContext {
   slow: readonly string[];
   /** Unreachable or abandoned tasks without a terminal status. */
   unconfirmed: readonly { readonly taskId: string; readonly agentId: string }[];
-  exposed: { readonly epoch: number; readonly container: string | null };
+  route: { readonly epoch: number; readonly container: string | null };
   /** Offers that arrived before the framework id was stored. Nothing may be launched until it is. */
   heldOffers: readonly PlacementOffer[];
   /** Inverse offers for the agents that Mesos wants back for maintenance. Each is kept until its agent is empty. */
@@ -100,8 +100,8 @@ export interface ClusterContext {
   /** Why the missing containers cannot be placed, with resource figures. Empty if there is no shortage. */
   shortage: string;
   /** Recent launch failures, by agent id. */
-  troubles: LaunchFailuresByAgent;
-  orders: StoredCommands;
+  launchFailures: LaunchFailuresByAgent;
+  commands: StoredCommands;
   /** The rollout as it was last stored. */
   rollout: Rollout | undefined;
   /** The container that the rollout wants replaced. */
@@ -185,7 +185,7 @@ export function initialContext({ name, size, need, image, onQuorumLoss, placemen
     onQuorumLoss,
     placement,
     frameworkId: null,
-    stored: { generation: '0', frameworkId: null, intents: [], names: emptyNames(size), route: initialRoute, orders: defaultCommands },
+    stored: { generation: '0', frameworkId: null, intents: [], names: emptyNames(size), route: initialRoute, commands: defaultCommands },
     reports: {},
     names: emptyNames(size),
     addresses: {},
@@ -193,19 +193,19 @@ export function initialContext({ name, size, need, image, onQuorumLoss, placemen
     healthy: [],
     listed: [],
     published: {},
-    refused: [],
+    publishErrors: [],
     markedGone: [],
     suspects: [],
     ownAgent,
     isOverloaded: false,
     slow: [],
     unconfirmed: [],
-    exposed: { epoch: 0, container: null },
+    route: { epoch: 0, container: null },
     heldOffers: [],
     leaving: [],
     shortage: '',
-    troubles: {},
-    orders: defaultCommands,
+    launchFailures: {},
+    commands: defaultCommands,
     rollout: undefined,
     retiring: null,
     removal: null,
@@ -217,32 +217,32 @@ export function initialContext({ name, size, need, image, onQuorumLoss, placemen
 }
 
 /** Rebuilds the context from the stored state, at startup and after a pause or a resize. Everything observed so far is discarded. */
-export function takeOver(before: ClusterContext, stored: StoredCluster): ClusterContext {
+export function contextFromStore(before: ClusterContext, stored: StoredCluster): ClusterContext {
   const size = slotCount(before.size, stored);
   return {
     ...initialContext({ ...before, size }),
     isOverloaded: before.isOverloaded,
     stored,
-    orders: stored.orders,
+    commands: stored.commands,
     rollout: stored.rollout,
     frameworkId: stored.frameworkId,
     names: resizeNames(stored.names, size),
-    exposed: { epoch: stored.route.epoch, container: stored.route.container },
+    route: { epoch: stored.route.epoch, container: stored.route.container },
   };
 }
 
 /** The number of slots to manage. During a scale-down, it includes the surplus slots whose containers are still stored. */
-function slotCount(before: number, { orders, intents }: StoredCluster): number {
-  return orders.size === null ? before : Math.max(orders.size, ...intents.map(({ slot }) => slot + 1));
+function slotCount(before: number, { commands, intents }: StoredCluster): number {
+  return commands.size === null ? before : Math.max(commands.size, ...intents.map(({ slot }) => slot + 1));
 }
 
 /** The target number of containers. It differs from `size` while the cluster is being scaled. */
-export function wantedSize({ orders, size }: ClusterContext): number {
-  return orders.size ?? size;
+export function wantedSize({ commands, size }: ClusterContext): number {
+  return commands.size ?? size;
 }
 
-export function rolloutView({ size, reports, leader, exposed, shortage, busyKernels }: ClusterContext): RolloutView {
-  const isServing = leader !== null && exposed.container === leader.taskId;
+export function rolloutView({ size, reports, leader, route, shortage, busyKernels }: ClusterContext): RolloutView {
+  const isServing = leader !== null && route.container === leader.taskId;
   return {
     size,
     containers: Object.values(reports),
@@ -258,7 +258,7 @@ export function specToLaunch(context: ClusterContext): ContainerSpec {
 }
 
 /** Whether the offer's agent has an unconfirmed task and so may be dead. Mesos offers a dead agent until it declares it unreachable. */
-export function isAgentSuspect({ unconfirmed }: ClusterContext, { agentId }: PlacementOffer): boolean {
+export function isAgentUnconfirmed({ unconfirmed }: ClusterContext, { agentId }: PlacementOffer): boolean {
   return unconfirmed.some((task) => task.agentId === agentId);
 }
 
@@ -338,9 +338,9 @@ export function desiredNames({ names, reports, healthy, leader }: ClusterContext
  * Whether a cluster that has already served is failing over: etcd has no leader, the route does not point to the leader, or the routed
  * container is lost.
  */
-export function isFailingOver({ leader, exposed, published, reports }: ClusterContext): boolean {
+export function isFailingOver({ leader, route, published, reports }: ClusterContext): boolean {
   const hasServed = Object.keys(published).length > 0;
-  if (leader === null || exposed.container !== leader.taskId) return hasServed;
+  if (leader === null || route.container !== leader.taskId) return hasServed;
   return hasServed && (reportOfTask(reports, leader.taskId)?.phase ?? 'lost') === 'lost';
 }
 

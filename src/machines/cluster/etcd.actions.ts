@@ -8,10 +8,10 @@ import { containerId, containerOf, votersOf, type ClusterContext, type On } from
 import { assignWith, cluster, enqueueWith } from './setup.ts';
 
 /** The events that tell a container whether it leads and whether the route points to it. They are idempotent. */
-function rolesOf({ leader, exposed }: ClusterContext, taskId: string): readonly ClusterToContainer[] {
+function rolesOf({ leader, route }: ClusterContext, taskId: string): readonly ClusterToContainer[] {
   return [
     { type: taskId === leader?.taskId ? 'leader.gained' : 'leader.lost' },
-    { type: taskId === exposed.container ? 'jupyter.exposed' : 'jupyter.withdrawn' },
+    { type: taskId === route.container ? 'jupyter.exposed' : 'jupyter.withdrawn' },
   ];
 }
 

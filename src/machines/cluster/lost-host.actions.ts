@@ -89,7 +89,7 @@ export const lostHostActions = {
   }),
 
   /** A terminal status means that the host is back, so it can take a container again. */
-  settleUnconfirmed: enqueueWith(({ context, enqueue }, event: On<'task.changed'>) => {
+  dropConfirmedTask: enqueueWith(({ context, enqueue }, event: On<'task.changed'>) => {
     const { taskId, phase, isMarkedGone = false } = event.news;
     const unconfirmed = context.unconfirmed.filter((task) => task.taskId !== taskId);
     if (unconfirmed.length === context.unconfirmed.length || !(phase === 'ended' || phase === 'unknown' || isMarkedGone)) return;

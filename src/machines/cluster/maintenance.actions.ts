@@ -10,7 +10,7 @@ import { required } from '../shared/params.ts';
 import { reported } from '../shared/report.ts';
 import {
   containerOf,
-  isAgentSuspect,
+  isAgentUnconfirmed,
   rolloutView,
   specToLaunch,
   wantedSize,
@@ -44,10 +44,10 @@ function isEtcdHealthy(context: ClusterContext): boolean {
 }
 
 function isClusterHealthy(context: ClusterContext): boolean {
-  return isEtcdHealthy(context) && context.exposed.container === context.leader?.taskId;
+  return isEtcdHealthy(context) && context.route.container === context.leader?.taskId;
 }
 
-type LeavingStep = { readonly kind: 'none' } | { readonly kind: 'handOver' | 'move'; readonly taskId: string };
+type LeavingStep = { readonly kind: 'none' } | { readonly kind: 'transferLeadership' | 'move'; readonly taskId: string };
 
 function outdatedContainers(context: ClusterContext): readonly string[] {
   return context.rollout === undefined ? [] : replacementOrder(context.rollout, rolloutView(context));
@@ -64,11 +64,11 @@ function rolloutStep(context: ClusterContext): LeavingStep {
   const isReady = outdated.includes(leader.taskId) ? isEtcdHealthy(context) : isClusterHealthy(context);
   if (!isReady || !outdated.includes(taskId)) return { kind: 'none' };
   if (taskId !== leader.taskId) return { kind: 'move', taskId };
-  return outdated.length < context.size ? { kind: 'handOver', taskId } : { kind: 'none' };
+  return outdated.length < context.size ? { kind: 'transferLeadership', taskId } : { kind: 'none' };
 }
 
 /** Task ids of the containers that must not take over as leader. */
-export function unfitToLead(context: ClusterContext): readonly string[] {
+export function ineligibleLeaders(context: ClusterContext): readonly string[] {
   const leaving = leavingContainers(context);
   return leaving.length > 0 ? leaving.map(({ taskId }) => taskId) : outdatedContainers(context);
 }
@@ -80,15 +80,15 @@ export function unfitToLead(context: ClusterContext): readonly string[] {
 export function leavingStep(context: ClusterContext): LeavingStep {
   const leaving = leavingContainers(context);
   if (leaving.length === 0) return rolloutStep(context);
-  if (!isClusterHealthy(context) || hasNowhereToGo(context)) return { kind: 'none' };
+  if (!isClusterHealthy(context) || isEveryAgentLeaving(context)) return { kind: 'none' };
   const leader = leaving.find(({ taskId }) => taskId === context.leader?.taskId);
-  if (leader !== undefined && leaving.length < context.size) return { kind: 'handOver', taskId: leader.taskId };
+  if (leader !== undefined && leaving.length < context.size) return { kind: 'transferLeadership', taskId: leader.taskId };
   const next = leaving.find((report) => report !== leader);
   return next === undefined ? { kind: 'none' } : { kind: 'move', taskId: next.taskId };
 }
 
 /** Whether Mesos wants back every agent that runs a container. Removing one is then pointless: its replacement could not be placed. */
-function hasNowhereToGo({ reports, leaving, size }: ClusterContext): boolean {
+function isEveryAgentLeaving({ reports, leaving, size }: ClusterContext): boolean {
   const all = Object.values(reports);
   return all.length === size && all.every(({ agentId }) => leaving.some((offer) => offer.agentId === agentId));
 }
@@ -102,10 +102,10 @@ function leavingContainers(context: ClusterContext): readonly ContainerReport[] 
 
 /** Whether an operator drains the agent, or Mesos wants it back for maintenance. */
 export function isBeingDrained(
-  { orders, leaving }: ClusterContext,
+  { commands, leaving }: ClusterContext,
   { agentId, hostname }: { readonly agentId: string | null; readonly hostname: string | null },
 ): boolean {
-  return (hostname !== null && orders.drained.includes(hostname)) || leaving.some((offer) => offer.agentId === agentId);
+  return (hostname !== null && commands.drained.includes(hostname)) || leaving.some((offer) => offer.agentId === agentId);
 }
 
 /** Task ids of the containers that are about to be removed. A canary is untested, so kernels stay on the old containers meanwhile. */
@@ -127,21 +127,21 @@ export function isRemovalDue(context: ClusterContext): boolean {
   const leaving = leavingContainers(context);
   if (removal.cause === 'rebalance') return leaving.length === 0 && !isActive(rollout) && hasSharedAgent(reports);
   if (removal.cause === 'rollout') return leaving.length === 0 && outdatedContainers(context).includes(removal.taskId);
-  return leaving.some(({ taskId }) => taskId === removal.taskId) && !hasNowhereToGo(context);
+  return leaving.some(({ taskId }) => taskId === removal.taskId) && !isEveryAgentLeaving(context);
 }
 
 export function canRemove(context: ClusterContext): boolean {
   return context.removal?.cause === 'rollout' ? isEtcdHealthy(context) : isClusterHealthy(context);
 }
 
-export function kernelWaitMs({ removal, orders, rebalanceWaitMs }: ClusterContext): number {
+export function kernelWaitMs({ removal, commands, rebalanceWaitMs }: ClusterContext): number {
   if (removal?.cause === 'rebalance') return rebalanceWaitMs ?? limits.rebalanceKernelWaitMs;
-  return (removal === null ? undefined : orders.kernelWaitsMs?.[removal.cause]) ?? limits.kernelWaitMs;
+  return (removal === null ? undefined : commands.kernelWaitsMs?.[removal.cause]) ?? limits.kernelWaitMs;
 }
 
 /** Whether a scale-down has emptied the last slot, so that the cluster can shrink by one. */
-export function canShrink({ reports, size, orders }: ClusterContext): boolean {
-  return orders.size !== null && size > orders.size && reports[size - 1]?.phase === 'wanted';
+export function canShrink({ reports, size, commands }: ClusterContext): boolean {
+  return commands.size !== null && size > commands.size && reports[size - 1]?.phase === 'wanted';
 }
 
 /** Whether to rebalance: containers share an agent, the cluster is healthy, and no other planned change is pending. */
@@ -152,11 +152,11 @@ export function shouldRebalance(context: ClusterContext): boolean {
 /** The container to move to one of the offered agents, or `null` if no offer improves the distribution. */
 export function rebalanceMove(context: ClusterContext, offered: readonly PlacementOffer[]): Move | null {
   if (!shouldRebalance(context)) return null;
-  const { troubles, reports, leader } = context;
+  const { launchFailures, reports, leader } = context;
   const need = specToLaunch(context);
   const isUsable = (offer: PlacementOffer): boolean =>
-    fits(offer, need) && offer.isLeaving !== true && !isBeingDrained(context, offer) && penaltyOf(troubles, offer.agentId) === 0;
-  const offers = offered.filter((offer) => isUsable(offer) && !isAgentSuspect(context, offer));
+    fits(offer, need) && offer.isLeaving !== true && !isBeingDrained(context, offer) && penaltyOf(launchFailures, offer.agentId) === 0;
+  const offers = offered.filter((offer) => isUsable(offer) && !isAgentUnconfirmed(context, offer));
   return nextMove(reports, offers, leader?.taskId ?? null);
 }
 
@@ -165,7 +165,7 @@ function removalOf(context: ClusterContext, { taskId, slot, hostname }: Containe
   if (leavingContainers(context).length === 0) return { taskId, why: 'replaced by a rollout', cause: 'rollout' };
   if (slot >= wantedSize(context)) return { taskId, why: `scaling down to ${wantedSize(context)} containers`, cause: 'scale_down' };
   const agent = required(hostname, 'a hostname');
-  return context.orders.drained.includes(agent)
+  return context.commands.drained.includes(agent)
     ? { taskId, why: `its agent ${agent} is drained`, cause: 'drain' }
     : { taskId, why: `its agent ${agent} is due for maintenance`, cause: 'maintenance' };
 }
@@ -178,7 +178,7 @@ export const maintenanceActions = {
     if (report !== undefined) enqueue.assign({ removal: removalOf(context, report) });
   }),
 
-  reportHandOver: cluster.enqueueActions(({ context, enqueue }) => {
+  reportTransfer: cluster.enqueueActions(({ context, enqueue }) => {
     const leader = required(reportOfTask(context.reports, context.leader?.taskId ?? ''), "the leader's report");
     enqueue.emit(reported(createEvent('leader.transferring', { taskId: leader.taskId, reason: removalOf(context, leader).why })));
   }),
@@ -198,11 +198,11 @@ export const maintenanceActions = {
   forgetRemoval: cluster.assign({ removal: null, busyKernels: [], rebalanceWaitMs: null }),
 
   /** Records inverse offers. Mesos repeats them while an agent has containers, so only the first one for each agent is reported. */
-  noteLeaving: enqueueWith(({ context, enqueue }, event: On<'agents.leaving'>) => {
+  noteInverseOffers: enqueueWith(({ context, enqueue }, event: On<'agents.leaving'>) => {
     const fresh = event.offers.filter(({ agentId }) => !context.leaving.some((offer) => offer.agentId === agentId));
     const leaving = [...context.leaving, ...event.offers];
     enqueue.assign({ leaving });
-    if (fresh.length > 0 && hasNowhereToGo({ ...context, leaving })) {
+    if (fresh.length > 0 && isEveryAgentLeaving({ ...context, leaving })) {
       return enqueue.emit(reported(createEvent('agent.maintenance_blocked', {})));
     }
     for (const { agentId } of fresh) {
@@ -211,7 +211,7 @@ export const maintenanceActions = {
     }
   }),
 
-  noteStaying: assignWith(({ context }, event: On<'agent.staying'>) => ({
+  dropInverseOffer: assignWith(({ context }, event: On<'agent.staying'>) => ({
     leaving: context.leaving.filter(({ offerId }) => offerId !== event.offerId),
   })),
 

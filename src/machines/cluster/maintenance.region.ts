@@ -8,7 +8,7 @@ import { reportError, reportTimeout, reportWriteError } from '../shared/report.t
 import { clusterLabels as labels } from '../shared/labels.ts';
 import { chart, exitOnFailure } from './chart.ts';
 import { memberNode, wantedSize } from './context.ts';
-import { kernelWaitMs, leavingStep, unfitToLead } from './maintenance.actions.ts';
+import { kernelWaitMs, leavingStep, ineligibleLeaders } from './maintenance.actions.ts';
 import { nonCandidates } from './switchover.ts';
 
 /** The timer id of a scale command that is deferred until the cluster has formed. A later command replaces it. */
@@ -27,7 +27,7 @@ export const maintenance = chart.createStateConfig({
     'agent.drain': {
       target: '.recording',
       actions: [
-        assign({ orders: ({ context, event }) => withKernelWait(drain(context.orders, event.hostname), 'drain', event.kernelWaitMs) }),
+        assign({ commands: ({ context, event }) => withKernelWait(drain(context.commands, event.hostname), 'drain', event.kernelWaitMs) }),
         { type: 'report', params: ({ event }) => createEvent('agent.draining', { agent: event.hostname }) },
       ],
     },
@@ -47,7 +47,7 @@ export const maintenance = chart.createStateConfig({
         actions: [
           cancel(waitingScale),
           assign({
-            orders: ({ context, event }) => withKernelWait({ ...context.orders, size: event.size }, 'scale_down', event.kernelWaitMs),
+            commands: ({ context, event }) => withKernelWait({ ...context.commands, size: event.size }, 'scale_down', event.kernelWaitMs),
           }),
           { type: 'report', params: ({ context, event }) => createEvent('cluster.scaling', { from: context.size, to: event.size }) },
         ],
@@ -55,24 +55,24 @@ export const maintenance = chart.createStateConfig({
     ],
     'daemon.logLevel': {
       target: '.recording',
-      actions: assign({ orders: ({ context, event }) => ({ ...context.orders, logLevel: event.level }) }),
+      actions: assign({ commands: ({ context, event }) => ({ ...context.commands, logLevel: event.level }) }),
     },
     'daemon.egress': {
       target: '.recording',
-      actions: assign({ orders: ({ context, event }) => ({ ...context.orders, egress: event.egress }) }),
+      actions: assign({ commands: ({ context, event }) => ({ ...context.commands, egress: event.egress }) }),
     },
     'kernels.place': {
       target: '.recording',
-      actions: assign({ orders: ({ context, event }) => ({ ...context.orders, kernels: event.placement }) }),
+      actions: assign({ commands: ({ context, event }) => ({ ...context.commands, kernels: event.placement }) }),
     },
     'rollout.wait': {
       target: '.recording',
-      actions: assign({ orders: ({ context, event }) => withKernelWait(context.orders, 'rollout', event.kernelWaitMs) }),
+      actions: assign({ commands: ({ context, event }) => withKernelWait(context.commands, 'rollout', event.kernelWaitMs) }),
     },
     'agent.undrain': {
       target: '.recording',
       actions: [
-        assign({ orders: ({ context, event }) => undrain(context.orders, event.hostname) }),
+        assign({ commands: ({ context, event }) => undrain(context.commands, event.hostname) }),
         { type: 'report', params: ({ event }) => createEvent('agent.undrained', { agent: event.hostname }) },
       ],
     },
@@ -82,9 +82,9 @@ export const maintenance = chart.createStateConfig({
       tags: 'savingCommand',
       meta: labels.recordingOrders,
       invoke: {
-        id: 'saveOrders',
-        src: 'saveOrders',
-        input: ({ context }) => ({ orders: context.orders }),
+        id: 'saveCommands',
+        src: 'saveCommands',
+        input: ({ context }) => ({ commands: context.commands }),
         onDone: [{ guard: ({ context }) => wantedSize(context) > context.size, target: '#cluster.loading' }, { target: 'watching' }],
         onError: { target: 'recordingAgain', actions: reportWriteError('command') },
       },
@@ -93,7 +93,7 @@ export const maintenance = chart.createStateConfig({
     recordingAgain: { ...retryState('recording', labels.recordingOrders), tags: 'savingCommand' },
     watching: {
       always: [
-        { guard: ({ context }) => leavingStep(context).kind === 'handOver', target: 'handingOver', actions: 'reportHandOver' },
+        { guard: ({ context }) => leavingStep(context).kind === 'transferLeadership', target: 'handingOver', actions: 'reportTransfer' },
         { guard: ({ context }) => leavingStep(context).kind === 'move', target: 'evacuating', actions: 'planRemoval' },
         { guard: 'shouldRebalance', target: 'crowded' },
       ],
@@ -105,7 +105,7 @@ export const maintenance = chart.createStateConfig({
       always: { guard: not('shouldRebalance'), target: 'watching' },
       entry: assign({ rebalanceWaitMs: null }),
       on: { ...onSwitchover, 'containers.spread': { target: 'seekingRoom', actions: withEvent('noteRebalanceWait') } },
-      after: { spreadEveryMs: 'seekingRoom' },
+      after: { rebalanceEveryMs: 'seekingRoom' },
     },
     seekingRoom: {
       meta: labels.seekingRoom,
@@ -113,7 +113,7 @@ export const maintenance = chart.createStateConfig({
       always: { guard: not('shouldRebalance'), target: 'watching' },
       on: {
         ...onSwitchover,
-        'offers.received': { guard: withEvent('hasRoomElsewhere'), target: 'evacuating', actions: withEvent('planRebalance') },
+        'offers.received': { guard: withEvent('hasBetterOffer'), target: 'evacuating', actions: withEvent('planRebalance') },
         'containers.spread': { actions: [withEvent('noteRebalanceWait'), 'reviveOffers'] },
       },
       after: { offersMs: 'crowded' },
@@ -158,13 +158,16 @@ export const maintenance = chart.createStateConfig({
       tags: 'transferringLeadership',
       meta: labels.handingOver,
       invoke: {
-        id: 'handOver',
-        src: 'handOver',
-        input: ({ context }) => ({ leader: memberNode(context, required(context.leader, 'a leader').taskId), avoid: unfitToLead(context) }),
+        id: 'transferLeadership',
+        src: 'transferLeadership',
+        input: ({ context }) => ({
+          leader: memberNode(context, required(context.leader, 'a leader').taskId),
+          avoid: ineligibleLeaders(context),
+        }),
         onDone: 'pausing',
         onError: { target: 'pausing', actions: reportError('leader.transfer_failed') },
       },
-      after: { handOverMs: { target: 'pausing', actions: reportTimeout('leader.transfer_failed') } },
+      after: { transferLeadershipMs: { target: 'pausing', actions: reportTimeout('leader.transfer_failed') } },
     },
     switchingOver: {
       tags: 'transferringLeadership',
@@ -179,7 +182,7 @@ export const maintenance = chart.createStateConfig({
       },
       invoke: {
         id: 'switchOver',
-        src: 'handOver',
+        src: 'transferLeadership',
         input: ({ context, event }) => {
           assertEvent(event, 'leader.switchover');
           return { leader: memberNode(context, required(context.leader, 'a leader').taskId), avoid: nonCandidates(context, event.taskId) };
@@ -187,12 +190,12 @@ export const maintenance = chart.createStateConfig({
         onDone: 'pausing',
         onError: { target: 'pausing', actions: reportError('leader.transfer_failed') },
       },
-      after: { handOverMs: { target: 'pausing', actions: reportTimeout('leader.transfer_failed') } },
+      after: { transferLeadershipMs: { target: 'pausing', actions: reportTimeout('leader.transfer_failed') } },
     },
     pausing: {
       meta: labels.moving,
       description: 'Waits for the container reports to reflect the last step.',
-      after: { drainPauseMs: 'watching' },
+      after: { awaitReportsMs: 'watching' },
     },
   },
 });

@@ -12,7 +12,7 @@ import { votersOf, type ClusterContext } from './context.ts';
 import { type Survivors } from './setup.ts';
 
 /** The target is absolute, because several states share this transition. */
-const bootstrapAgain = { guard: 'areAllMembersDead', target: '#cluster.serving.membership.beginningAnew' } as const;
+const recreateEtcd = { guard: 'areAllMembersDead', target: '#cluster.serving.membership.beginningAnew' } as const;
 const rebuild = { guard: 'mustForceNewCluster', target: 'rebuilding' } as const;
 const reportAllMembersLost = { type: 'report', params: createEvent('etcd.all_members_lost', {}) } as const;
 const reportComplete = {
@@ -33,22 +33,22 @@ export const membership = chart.createStateConfig({
     'quorum.lost': '.quorumLost',
   },
   states: {
-    forming: { meta: labels.forming, always: [bootstrapAgain, rebuild] },
+    forming: { meta: labels.forming, always: [recreateEtcd, rebuild] },
     whole: {
       tags: 'membershipComplete',
       meta: labels.whole,
-      always: [bootstrapAgain, rebuild],
+      always: [recreateEtcd, rebuild],
       on: { 'membership.changing': 'repairing' },
     },
     repairing: {
       meta: labels.repairing,
-      always: [bootstrapAgain, rebuild],
+      always: [recreateEtcd, rebuild],
       on: { 'membership.whole': { target: 'whole', actions: [...leadershipActions, reportComplete] } },
     },
     rebuilding: {
       meta: labels.rebuilding,
       description: 'Mesos reports most members dead. A new cluster is forced from the most up-to-date survivor, then others join.',
-      always: bootstrapAgain,
+      always: recreateEtcd,
       // Ignore membership reports from before the forced recovery.
       on: { 'membership.whole': {}, 'quorum.lost': {} },
       initial: 'asking',
@@ -60,7 +60,7 @@ export const membership = chart.createStateConfig({
             input: survivorsOf,
             onDone: [
               {
-                guard: ({ event }) => event.output.kind === 'alone',
+                guard: ({ event }) => event.output.kind === 'forced',
                 target: 'rebuilt',
                 actions: { type: 'reportForced', params: ({ event }) => event.output },
               },
@@ -92,14 +92,14 @@ export const membership = chart.createStateConfig({
       tags: 'quorumLost',
       meta: labels.quorumLost,
       // Before the first election, there are no hostnames to clear, and the membership chart bootstraps again by itself.
-      always: [bootstrapAgain, { guard: 'areAllInitialMembersDead', target: 'forming', actions: reportAllMembersLost }],
+      always: [recreateEtcd, { guard: 'areAllInitialMembersDead', target: 'forming', actions: reportAllMembersLost }],
       initial: 'waiting',
       states: {
         waiting: {
           tags: 'awaitingRecovery',
           after: {
-            rebuildAgainMs: [
-              { guard: 'mayAskSurvivor', target: 'asking' },
+            probeSurvivorsEveryMs: [
+              { guard: 'canProbeSurvivors', target: 'asking' },
               { target: 'waiting', reenter: true },
             ],
           },
@@ -108,12 +108,12 @@ export const membership = chart.createStateConfig({
           tags: 'awaitingRecovery',
           description: 'A new daemon has no member list, so it asks a survivor.',
           invoke: {
-            id: 'askSurvivor',
+            id: 'probeSurvivors',
             src: 'rebuildEtcd',
             input: survivorsOf,
             onDone: [
               {
-                guard: ({ event }) => event.output.kind === 'alone',
+                guard: ({ event }) => event.output.kind === 'forced',
                 target: '#cluster.serving.membership.rebuilding.rebuilt',
                 actions: { type: 'reportForced', params: ({ event }) => event.output },
               },
@@ -169,12 +169,12 @@ export const membership = chart.createStateConfig({
       states: {
         closing: {
           entry: 'closeRouteToDeadHost',
-          always: { guard: ({ context }) => context.exposed.container === null, target: 'forgetting' },
+          always: { guard: ({ context }) => context.route.container === null, target: 'forgetting' },
         },
         forgetting: {
           invoke: {
-            id: 'forgetNames',
-            src: 'forgetNames',
+            id: 'clearNames',
+            src: 'clearNames',
             input: ({ context }) => ({ names: emptyNames(context.size) }),
             onDone: { target: '#cluster.serving.membership.forming', actions: ['forgetMembers', 'broadcast'] },
             onError: { target: 'forgettingAgain', actions: reportWriteError('cleared hostnames') },

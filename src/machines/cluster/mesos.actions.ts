@@ -7,7 +7,7 @@ import type { PlacementOffer } from '../../domain/mesos/placement.ts';
 import { isOnTrial } from '../../domain/changes/rollout.ts';
 import { limits } from '../shared/limits.ts';
 import { reported } from '../shared/report.ts';
-import { containerId, isAgentSuspect, specToLaunch, type On } from './context.ts';
+import { containerId, isAgentUnconfirmed, specToLaunch, type On } from './context.ts';
 import { isBeingDrained } from './maintenance.actions.ts';
 import { assignWith, cluster, enqueueWith } from './setup.ts';
 
@@ -41,7 +41,7 @@ export const mesosActions = {
     if (made.length === 0) return;
     enqueue.assign({ heldOffers: [] });
     const isDrained = (offer: PlacementOffer): boolean => offer.isLeaving === true || isBeingDrained(context, offer);
-    const isUnusable = (offer: PlacementOffer): boolean => isDrained(offer) || isAgentSuspect(context, offer);
+    const isUnusable = (offer: PlacementOffer): boolean => isDrained(offer) || isAgentUnconfirmed(context, offer);
     const unusable = made.filter(isUnusable).map(({ offerId }) => offerId);
     if (unusable.length > 0)
       enqueue.sendTo('mesosSession', { type: 'offers.decline', offerIds: unusable, refuseSeconds: limits.refuseSeconds });
@@ -49,7 +49,7 @@ export const mesosActions = {
     if (offers.length === 0) return;
     const spec = specToLaunch(context);
     const { chosen, tooSmall, idle, shortage } = assignOffers(context.reports, spec, offers, (agentId) =>
-      penaltyOf(context.troubles, agentId),
+      penaltyOf(context.launchFailures, agentId),
     );
     for (const { slot, offer } of chosen) {
       enqueue.sendTo(containerId(slot), { type: 'offer.assigned', offer, spec });
@@ -79,19 +79,19 @@ export const mesosActions = {
     if (before?.phase === 'joining' && report.phase !== 'member' && context.leader === null) return;
     // Neither is the failure of a container that runs a rollout's unproven spec.
     if (isOnTrial(context.rollout, before?.taskId === report.taskId ? { ...before, ...report } : report)) return;
-    const troubles = noteOutcome(context.troubles, before, report);
-    if (troubles === context.troubles) return;
-    enqueue.assign({ troubles });
-    const known = avoidedAgents(context.troubles);
-    for (const agentId of avoidedAgents(troubles)) {
-      const trouble = troubles[agentId];
+    const launchFailures = noteOutcome(context.launchFailures, before, report);
+    if (launchFailures === context.launchFailures) return;
+    enqueue.assign({ launchFailures });
+    const known = avoidedAgents(context.launchFailures);
+    for (const agentId of avoidedAgents(launchFailures)) {
+      const trouble = launchFailures[agentId];
       if (trouble !== undefined && !known.includes(agentId)) enqueue.emit(reported(agentAvoidedEvent(trouble)));
     }
   }),
 
   readmitAgents: cluster.enqueueActions(({ context, enqueue }) => {
-    const names = avoidedAgents(context.troubles).map((agentId) => context.troubles[agentId]?.hostname ?? agentId);
-    enqueue.assign({ troubles: {} });
+    const names = avoidedAgents(context.launchFailures).map((agentId) => context.launchFailures[agentId]?.hostname ?? agentId);
+    enqueue.assign({ launchFailures: {} });
     enqueue.emit(reported(createEvent('agent.readmitted', { agents: names })));
   }),
 

@@ -11,7 +11,7 @@ const saving: ClusterTag[] = ['paused', 'savingCommand'];
 export const paused = chart.createStateConfig({
   description: 'Manual maintenance: containers keep running, and nothing is repaired.',
   invoke: [
-    { id: 'watchChargePaused', src: 'watchCharge', input: {}, onError: exitOnFailure('watchCharge') },
+    { id: 'watchLeasePaused', src: 'watchLease', input: {}, onError: exitOnFailure('watchLease') },
     { id: 'certificates', src: 'certificates', onError: exitOnFailure('certificates') },
   ],
   on: {
@@ -28,8 +28,8 @@ export const paused = chart.createStateConfig({
       meta: labels.pausing,
       invoke: {
         id: 'savePause',
-        src: 'saveOrders',
-        input: ({ context }) => ({ orders: { ...context.orders, isPaused: true } }),
+        src: 'saveCommands',
+        input: ({ context }) => ({ commands: { ...context.commands, isPaused: true } }),
         onDone: 'holding',
         onError: { target: 'recordingAgain', actions: reportWriteError('pause command') },
       },
@@ -42,9 +42,9 @@ export const paused = chart.createStateConfig({
       tags: saving,
       meta: labels.resuming,
       invoke: {
-        id: 'saveResumption',
-        src: 'saveOrders',
-        input: ({ context }) => ({ orders: { ...context.orders, isPaused: false } }),
+        id: 'saveResume',
+        src: 'saveCommands',
+        input: ({ context }) => ({ commands: { ...context.commands, isPaused: false } }),
         onDone: {
           target: '#cluster.loading',
           actions: { type: 'report', params: createEvent('cluster.resumed', {}) },

@@ -24,14 +24,14 @@ export const placement = chart.createStateConfig({
       meta: labels.seekingOffers,
       entry: 'reviveOffers',
       always: { guard: or(['hasShortage', not('hasContainerToLaunch')]), target: 'enough' },
-      after: { seekAgainMs: { target: 'seekingOffers', reenter: true } },
+      after: { reviveEveryMs: { target: 'seekingOffers', reenter: true } },
     },
     tooFewResources: {
       meta: labels.tooFewResources,
       description: 'Offers may still be suppressed, so they are revived periodically.',
       entry: 'reviveOffers',
       always: { guard: not('hasShortage'), target: 'enough' },
-      after: { seekAgainMs: { target: 'tooFewResources', reenter: true } },
+      after: { reviveEveryMs: { target: 'tooFewResources', reenter: true } },
     },
   },
 });

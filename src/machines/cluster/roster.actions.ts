@@ -6,7 +6,7 @@ import { avoidedByKernels } from './maintenance.actions.ts';
 import { cluster } from './setup.ts';
 
 export function rosterOf(context: ClusterContext): Roster {
-  const { reports, stored, healthy, leader, orders, placement } = context;
+  const { reports, stored, healthy, leader, commands, placement } = context;
   const avoided = avoidedByKernels(context);
   const isUsable = ({ taskId, phase }: ContainerReport): boolean =>
     taskId === leader?.taskId ? phase === 'member' || phase === 'joining' : phase === 'member' && healthy.includes(taskId);
@@ -18,7 +18,7 @@ export function rosterOf(context: ClusterContext): Roster {
     .filter(({ slot, etcdStarted }) => etcdStarted && reports[slot] === undefined)
     .map((intent) => ({ ...intent, accepts: false }));
   return {
-    placement: orders.kernels ?? placement,
+    placement: commands.kernels ?? placement,
     // A container without an address was never provisioned, so it runs no kernel.
     hosts: [...reported, ...unreported].flatMap(({ taskId, address, accepts }) => (address === null ? [] : { taskId, address, accepts })),
   };
@@ -34,6 +34,6 @@ export const rosterActions = {
   }),
 
   shareRoute: cluster.enqueueActions(({ context, enqueue }) => {
-    enqueue.sendTo('roster', { type: 'route.changed', taskId: context.exposed.container });
+    enqueue.sendTo('roster', { type: 'route.changed', taskId: context.route.container });
   }),
 };

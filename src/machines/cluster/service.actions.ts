@@ -18,9 +18,9 @@ export const serviceActions = {
 
   forgetPublished: cluster.assign({ published: {} }),
 
-  noteRouteOpen: assignWith((_, { epoch, taskId }: On<'service.exposed'>) => ({ exposed: { epoch, container: taskId } })),
+  noteRouteOpen: assignWith((_, { epoch, taskId }: On<'service.exposed'>) => ({ route: { epoch, container: taskId } })),
 
-  noteRouteClosed: assignWith((_, { epoch }: On<'service.withdrawn'>) => ({ exposed: { epoch, container: null } })),
+  noteRouteClosed: assignWith((_, { epoch }: On<'service.withdrawn'>) => ({ route: { epoch, container: null } })),
 
   /** Closes a route that finished opening after Mesos had removed the framework. */
   closeLateRoute: enqueueWith(({ enqueue }, { taskId }: On<'service.exposed'>) =>

@@ -32,7 +32,7 @@ interface Published {
   readonly table: string;
   readonly written: readonly string[];
   /** The errors of the containers that were reachable but failed to write it. */
-  readonly refused: readonly string[];
+  readonly publishErrors: readonly string[];
 }
 
 /** The members that may have survived a quorum loss, and the policy for recovering from them. */
@@ -70,20 +70,20 @@ export const cluster = setup({
     jobs: jobsMachine,
     evacuation: evacuationMachine,
     certificates: certificatesMachine,
-    takeCharge: promiseSlot<void, Record<string, never>>('takeCharge'),
-    guardRoute: callbackSlot<Record<string, never>>('guardRoute'),
-    watchCharge: callbackSlot<Record<string, never>>('watchCharge'),
+    acquireLease: promiseSlot<void, Record<string, never>>('acquireLease'),
+    fenceLostLeader: callbackSlot<Record<string, never>>('fenceLostLeader'),
+    watchLease: callbackSlot<Record<string, never>>('watchLease'),
     loadCluster: promiseSlot<StoredCluster, Record<string, never>>('loadCluster'),
     saveFrameworkId: promiseSlot<void, { frameworkId: string | null }>('saveFrameworkId'),
     publishNames: promiseSlot<Published, { names: NameTable; table: string; nodes: readonly ReachableNode[] }>('publishNames'),
-    forgetNames: promiseSlot<void, { names: NameTable }>('forgetNames'),
+    clearNames: promiseSlot<void, { names: NameTable }>('clearNames'),
     tearDown: promiseSlot<void, { frameworkId: string | null }>('tearDown'),
     rebuildEtcd: promiseSlot<RecoveryResult, Survivors>('rebuildEtcd'),
     recoverEtcd: promiseSlot<ConfirmedRecovery, { endpoints: readonly ReachableNode[]; taskId: string | null; areAllMarkedGone?: boolean }>(
       'recoverEtcd',
     ),
-    saveOrders: promiseSlot<void, { orders: StoredCommands }>('saveOrders'),
-    handOver: promiseSlot<void, { leader: ReachableNode; avoid: readonly string[] }>('handOver'),
+    saveCommands: promiseSlot<void, { commands: StoredCommands }>('saveCommands'),
+    transferLeadership: promiseSlot<void, { leader: ReachableNode; avoid: readonly string[] }>('transferLeadership'),
   },
   actions: {
     report: emit((_, event: RegentEvent) => reported(event)),
@@ -104,24 +104,24 @@ export const cluster = setup({
       }
     }),
     /** Reports each failure to write a hosts table, unless the previous attempt failed with the same error. */
-    reportPublishFailures: enqueueActions(({ context, enqueue }, { refused }: Published) => {
-      for (const why of refused)
-        if (!context.refused.includes(why)) enqueue.emit(reported(createEvent('names.publish_failed', { reason: why })));
+    reportPublishFailures: enqueueActions(({ context, enqueue }, { publishErrors }: Published) => {
+      for (const why of publishErrors)
+        if (!context.publishErrors.includes(why)) enqueue.emit(reported(createEvent('names.publish_failed', { reason: why })));
     }),
     forwardReport: emit((_, event: On<'decision'>) =>
       'code' in event ? (event as Reported) : reported(createEvent('daemon.note', { text: event.sentence })),
     ),
-    notePublished: assign(({ context }, { table, written, refused }: Published) => ({
-      refused,
+    notePublished: assign(({ context }, { table, written, publishErrors }: Published) => ({
+      publishErrors,
       published: { ...context.published, ...Object.fromEntries(written.map((taskId) => [taskId, table])) },
     })),
   },
   delays: delaysOf(
     'cleanUpMs',
-    'distrustMs',
-    'drainPauseMs',
+    'avoidAgentMs',
+    'awaitReportsMs',
     'executorShutdownMs',
-    'handOverMs',
+    'transferLeadershipMs',
     'killConfirmMs',
     'launchWaitMs',
     'namesAuditMs',
@@ -130,13 +130,13 @@ export const cluster = setup({
     'overloadGraceMs',
     'publishNamesMs',
     'quorumLossMs',
-    'rebuildAgainMs',
+    'probeSurvivorsEveryMs',
     'rebuildMs',
     'reconcileEveryMs',
     'reconcileTaskMs',
     'retryMs',
-    'seekAgainMs',
-    'spreadEveryMs',
+    'reviveEveryMs',
+    'rebalanceEveryMs',
     'storeMs',
     'unresponsiveMs',
   ),
@@ -158,6 +158,6 @@ export function assignWith<Params>(
 }
 
 function survivorOf(rebuilt: RecoveryResult): EventFields<'quorum.forced'> {
-  const { taskId, revision } = required(rebuilt.kind === 'alone' ? rebuilt : null, 'a survivor');
+  const { taskId, revision } = required(rebuilt.kind === 'forced' ? rebuilt : null, 'a survivor');
   return { taskId, revision };
 }

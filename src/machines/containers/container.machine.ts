@@ -263,8 +263,8 @@ export const containerMachine = container.createMachine({
           },
         },
         provisioningAgain: {
-          entry: 'excuseAttempt',
-          ...retryState([{ guard: 'canTryAgain', target: 'provisioning' }, { target: '#condemned' }], labels.provisioning),
+          entry: 'discountOverloadedAttempt',
+          ...retryState([{ guard: 'canRetry', target: 'provisioning' }, { target: '#condemned' }], labels.provisioning),
         },
         pinned: {
           meta: labels.pinned,
@@ -338,8 +338,8 @@ export const containerMachine = container.createMachine({
               },
             },
             startingAgain: {
-              entry: 'excuseAttempt',
-              ...retryState([{ guard: 'canTryAgain', target: 'starting' }, { target: '#condemned' }], labels.startingEtcd),
+              entry: 'discountOverloadedAttempt',
+              ...retryState([{ guard: 'canRetry', target: 'starting' }, { target: '#condemned' }], labels.startingEtcd),
             },
             catchingUp: {
               meta: labels.catchingUp,

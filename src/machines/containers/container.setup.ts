@@ -88,7 +88,7 @@ export const container = setup({
         enqueue.sendParent({ type: 'container.slow', taskId, isSlow: isSlow(waitMsPerS) } satisfies ContainerToCluster);
     }),
     /** An attempt that fails during an overload does not count. */
-    excuseAttempt: assign({ attempts: ({ context }) => context.attempts - Number(context.isOverloaded) }),
+    discountOverloadedAttempt: assign({ attempts: ({ context }) => context.attempts - Number(context.isOverloaded) }),
     countAttempt: assign({ attempts: ({ context }) => context.attempts + 1 }),
   },
   guards: {
@@ -115,7 +115,7 @@ export const container = setup({
     hasFailedBefore: ({ context }) => context.failures > 0,
     hasNoMember: ({ context }) => !context.etcdStarted,
     hasJoinedBefore: ({ context }) => context.etcdStarted,
-    canTryAgain: ({ context }) => context.attempts < limits.provisionAttempts,
+    canRetry: ({ context }) => context.attempts < limits.provisionAttempts,
     isKillOverdue: ({ context }) => context.attempts >= limits.killAttempts,
     isNewlyStarved: ({ context }, { waitMsPerS }: On<'cpu.short'>) => waitMsPerS !== null && context.cpuWaitMsPerS === null,
     /** The service was stopped on request, so its exit is not a failure. */

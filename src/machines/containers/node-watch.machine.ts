@@ -37,7 +37,7 @@ export const nodeWatchMachine = setup({
   },
   actors: {
     followReports: callbackSlot<{ node: ReachableNode }>('followReports'),
-    tend: promiseSlot<NodeCheckResult, { node: ReachableNode; mayServe: boolean }>('tend'),
+    checkHealth: promiseSlot<NodeCheckResult, { node: ReachableNode; mayServe: boolean }>('checkHealth'),
   },
   actions: {
     forward: sendParent((_, event: NodeWatchToContainer) => event),
@@ -50,7 +50,7 @@ export const nodeWatchMachine = setup({
     noteFailure: assign({ failures: ({ context }) => context.failures + 1 }),
   },
   guards: {
-    hasFailedOften: ({ context }) => (context.failures + 1) % limits.healthCheckFailures === 0,
+    hasReachedFailureLimit: ({ context }) => (context.failures + 1) % limits.healthCheckFailures === 0,
     isStarved: (_, { cpuWaitMsPerS }: NodeCheckResult) => (cpuWaitMsPerS ?? 0) > limits.starvedMsPerS,
     hasRecovered: (_, { cpuWaitMsPerS }: NodeCheckResult) => (cpuWaitMsPerS ?? 0) < limits.starvedMsPerS / 2,
   },
@@ -95,8 +95,8 @@ export const nodeWatchMachine = setup({
         pausingBriefly: { after: { healthCheckRetryMs: 'tending' } },
         tending: {
           invoke: {
-            id: 'tend',
-            src: 'tend',
+            id: 'checkHealth',
+            src: 'checkHealth',
             input: ({ context }) => ({ node: context.node, mayServe: context.mayServe }),
             onDone: {
               target: 'pausing',
@@ -104,7 +104,7 @@ export const nodeWatchMachine = setup({
             },
             onError: [
               {
-                guard: 'hasFailedOften',
+                guard: 'hasReachedFailureLimit',
                 target: 'pausing',
                 actions: ['noteFailure', { type: 'notifyUnresponsive', params: ({ event }) => ({ why: reasonOf(event.error) }) }],
               },
@@ -114,7 +114,7 @@ export const nodeWatchMachine = setup({
           after: {
             healthCheckTimeoutMs: [
               {
-                guard: 'hasFailedOften',
+                guard: 'hasReachedFailureLimit',
                 target: 'pausing',
                 actions: ['noteFailure', { type: 'notifyUnresponsive', params: { why: 'it does not answer in time' } }],
               },

@@ -32,7 +32,7 @@ interface LeaderWatchContext {
   /** Task ids of the members that responded to the last complete poll and know a leader. */
   healthy: readonly string[];
   /** Task ids of the members that have been healthy at some time, oldest first. */
-  eldest: readonly string[];
+  oldestFirst: readonly string[];
 }
 
 export interface StatusPoll {
@@ -47,14 +47,14 @@ export interface StatusPoll {
   /** The statuses that need not be reported again. Empty forces a report. */
   readonly known: readonly MemberStatus[];
   /** The maximum number of polls, `pauseMs` apart. Polling stops at the first change. */
-  readonly looks: number;
+  readonly maxPolls: number;
   readonly pauseMs: number;
 }
 
 export interface Election {
   readonly voter: MemberStatus & ReachableNode;
   /** The dead leader. */
-  readonly ended: Leader;
+  readonly deadLeader: Leader;
 }
 
 /** The statuses of the members that responded. */
@@ -75,22 +75,22 @@ function addressesOf(endpoints: readonly ReachableNode[]): string {
 
 /** The election to trigger if the last leader has left `endpoints`. `null` if one was already triggered or there is no candidate. */
 function electionToTrigger(
-  { latest, hasTriggeredElection, statuses, eldest }: LeaderWatchContext,
+  { latest, hasTriggeredElection, statuses, oldestFirst }: LeaderWatchContext,
   endpoints: readonly ReachableNode[],
 ): Election | null {
   if (latest === null || hasTriggeredElection || endpoints.some(({ taskId }) => taskId === latest.taskId)) return null;
   const left = statuses.filter(({ taskId }) => endpoints.some((endpoint) => endpoint.taskId === taskId));
-  const voter = chooseSuccessor(left, eldest);
+  const voter = chooseSuccessor(left, oldestFirst);
   const address = endpoints.find(({ taskId }) => taskId === voter?.taskId)?.address;
-  return voter === undefined || address === undefined ? null : { voter: { ...voter, address }, ended: latest };
+  return voter === undefined || address === undefined ? null : { voter: { ...voter, address }, deadLeader: latest };
 }
 
 function leaderIn({ voters, latest }: LeaderWatchContext, statuses: readonly MemberStatus[]): Leader | null {
   return settledLeader(statuses, voters, latest);
 }
 
-function settledPollMs({ endpoints, eldest }: LeaderWatchContext): number {
-  return endpoints.every(({ taskId }) => eldest.includes(taskId)) ? limits.settledPollMs : limits.joiningPollMs;
+function settledPollMs({ endpoints, oldestFirst }: LeaderWatchContext): number {
+  return endpoints.every(({ taskId }) => oldestFirst.includes(taskId)) ? limits.settledPollMs : limits.joiningPollMs;
 }
 
 /** Deadline of `polls` polls. Each may take two timeouts: one for the leader and a follower, and one for all members. */
@@ -108,20 +108,20 @@ const machineSetup = setup({
     callElection: promiseSlot<void, Election>('callElection'),
   },
   actions: {
-    noteStatuses: assign(({ context: { eldest } }, { output }: PollResult) => ({
+    noteStatuses: assign(({ context: { oldestFirst } }, { output }: PollResult) => ({
       statuses: output,
-      eldest: [...eldest, ...healthyIn(output).filter((taskId) => !eldest.includes(taskId))],
+      oldestFirst: [...oldestFirst, ...healthyIn(output).filter((taskId) => !oldestFirst.includes(taskId))],
     })),
-    noteMembers: assign(({ context: { eldest }, event: { endpoints, voters } }) => ({
+    noteMembers: assign(({ context: { oldestFirst }, event: { endpoints, voters } }) => ({
       endpoints,
       voters,
-      eldest: eldest.filter((taskId) => endpoints.some((endpoint) => endpoint.taskId === taskId)),
+      oldestFirst: oldestFirst.filter((taskId) => endpoints.some((endpoint) => endpoint.taskId === taskId)),
     })),
-    takeLeader: assign(({ context }) => {
+    noteLeader: assign(({ context }) => {
       const leader = leaderIn(context, context.statuses);
       return { leader, latest: leader ?? context.latest, hasTriggeredElection: leader === null && context.hasTriggeredElection };
     }),
-    noteCall: assign({ hasTriggeredElection: true }),
+    noteElectionTriggered: assign({ hasTriggeredElection: true }),
     notifyLeaderSettled: sendParent(({ context }): WatchToCluster => ({
       type: 'leader.settled',
       leader: required(context.leader, 'a leader'),
@@ -152,7 +152,7 @@ const machineSetup = setup({
     hasLeader: ({ context }, { output }: PollResult) => leaderIn(context, output) !== null,
   },
   delays: {
-    ...delaysOf('electingPollMs', 'silentLeaderMs', 'statusTimeoutMs'),
+    ...delaysOf('electingPollMs', 'unresponsiveLeaderMs', 'statusTimeoutMs'),
     settledPollMs: ({ context }) => settledPollMs(context),
     electingReadMs: readDeadlineMs(limits.electingPollMs, 1),
     settledReadMs: readDeadlineMs(limits.settledPollMs, limits.unchangedPolls),
@@ -161,8 +161,8 @@ const machineSetup = setup({
 
 const noteStatuses = withEvent('noteStatuses');
 
-/** The polling loop that `electing` and `settled` share. Each invocation polls up to `looks` times, until a status changes. */
-const polling = (state: 'electing' | 'settled', looks: number) =>
+/** The polling loop that `electing` and `settled` share. Each invocation polls up to `maxPolls` times, until a status changes. */
+const polling = (state: 'electing' | 'settled', maxPolls: number) =>
   machineSetup.createStateConfig({
     initial: 'asking',
     states: {
@@ -178,7 +178,7 @@ const polling = (state: 'electing' | 'settled', looks: number) =>
             latest: context.latest,
             // A poll that returned early with a new leader left `healthy` stale. Passing no statuses makes the next poll report.
             known: healthyIn(context.statuses).join() === context.healthy.join() ? context.statuses : [],
-            looks,
+            maxPolls,
             pauseMs: state === 'settled' ? settledPollMs(context) : limits.electingPollMs,
           }),
           onDone: [
@@ -186,7 +186,7 @@ const polling = (state: 'electing' | 'settled', looks: number) =>
               guard: withEvent('isStillLeading'),
               target: '#settled',
               reenter: true,
-              actions: [noteStatuses, 'notifyHealthy', 'takeLeader'],
+              actions: [noteStatuses, 'notifyHealthy', 'noteLeader'],
             },
             { guard: withEvent('isPollUnchanged'), target: 'pausing', actions: noteStatuses },
             { guard: withEvent('isSameLeader'), target: 'pausing', actions: [noteStatuses, 'notifyHealthy'] },
@@ -195,9 +195,9 @@ const polling = (state: 'electing' | 'settled', looks: number) =>
               guard: withEvent('hasLeader'),
               target: '#settled',
               reenter: true,
-              actions: [noteStatuses, 'takeLeader', 'notifyLeaderSettled'],
+              actions: [noteStatuses, 'noteLeader', 'notifyLeaderSettled'],
             },
-            { target: '#electing', reenter: true, actions: [noteStatuses, 'notifyHealthy', 'takeLeader', 'notifyLeaderLost'] },
+            { target: '#electing', reenter: true, actions: [noteStatuses, 'notifyHealthy', 'noteLeader', 'notifyLeaderLost'] },
           ],
           onError: { target: 'pausing' },
         },
@@ -218,7 +218,16 @@ const polling = (state: 'electing' | 'settled', looks: number) =>
 
 export const leaderWatchMachine = machineSetup.createMachine({
   id: 'leaderWatch',
-  context: { endpoints: [], voters: 0, leader: null, latest: null, hasTriggeredElection: false, statuses: [], healthy: [], eldest: [] },
+  context: {
+    endpoints: [],
+    voters: 0,
+    leader: null,
+    latest: null,
+    hasTriggeredElection: false,
+    statuses: [],
+    healthy: [],
+    oldestFirst: [],
+  },
   initial: 'unknown',
   states: {
     unknown: {
@@ -231,7 +240,7 @@ export const leaderWatchMachine = machineSetup.createMachine({
       meta: labels.electing,
       ...polling('electing', 1),
       after: {
-        silentLeaderMs: [
+        unresponsiveLeaderMs: [
           { guard: 'hasUnresponsiveLeader', target: 'electing', reenter: true, actions: 'notifyUnresponsive' },
           { target: 'electing', reenter: true },
         ],
@@ -250,7 +259,7 @@ export const leaderWatchMachine = machineSetup.createMachine({
         onError: 'electing',
       },
       after: { statusTimeoutMs: 'electing' },
-      exit: 'noteCall',
+      exit: 'noteElectionTriggered',
       on: { 'members.changed': { actions: 'noteMembers' } },
     },
   },

@@ -41,7 +41,7 @@ interface MembershipContext {
   listed: readonly ListedMember[];
   step: MembershipStep;
   /** Keys of the latest events, so that a retry is reported once. */
-  said: readonly string[];
+  reportedKeys: readonly string[];
 }
 
 /** A step alternates with its refusals, so several events must be remembered. */
@@ -76,7 +76,7 @@ export const membershipMachine = setup({
       endpoints: [],
       listed: [],
       step: { kind: 'none' },
-      said: [],
+      reportedKeys: [],
     }),
     notify: sendParent((_, params: MembershipToCluster): MembershipToCluster => params),
     report: sendParent((_, event: RegentEvent) => reported(event)),
@@ -100,11 +100,11 @@ export const membershipMachine = setup({
     /** Reports the current step, unless it was reported recently. Retries therefore do not flood the event log. */
     reportMembershipStep: enqueueActions(({ context, enqueue }) => {
       const event = eventOf(context.step);
-      if (event === null || context.said.includes(eventKey(event))) return;
+      if (event === null || context.reportedKeys.includes(eventKey(event))) return;
       enqueue.sendParent(reported(event));
-      enqueue.assign({ said: [...context.said, eventKey(event)].slice(-rememberedEvents) });
+      enqueue.assign({ reportedKeys: [...context.reportedKeys, eventKey(event)].slice(-rememberedEvents) });
     }),
-    clearReported: assign({ said: [] }),
+    clearReported: assign({ reportedKeys: [] }),
     notifyListed: sendParent(({ context }): MembershipToCluster => ({ type: 'members.listed', listed: context.listed })),
     /**
      * Until etcd has listed its members, they are the initial ones. Without a list, the cluster chart would not count etcd as formed, and
@@ -129,7 +129,7 @@ export const membershipMachine = setup({
     isReplacing: ({ context }) => context.step.kind === 'replace',
     isPromoting: ({ context }) => context.step.kind === 'promote',
   },
-  delays: delaysOf('formAgainMs', 'membersAuditMs', 'membershipCallMs', 'membershipWaitMs', 'startEtcdMs'),
+  delays: delaysOf('bootstrapRetryMs', 'membersAuditMs', 'membershipCallMs', 'membershipWaitMs', 'startEtcdMs'),
 }).createMachine({
   id: 'membership',
   context: ({ input }) => ({
@@ -141,7 +141,7 @@ export const membershipMachine = setup({
     endpoints: [],
     listed: [],
     step: { kind: 'none' },
-    said: [],
+    reportedKeys: [],
   }),
   initial: 'deciding',
   on: {
@@ -176,7 +176,7 @@ export const membershipMachine = setup({
         failed: {
           meta: labels.waitingForAll,
           description: 'Limits the relaunch rate if initial members keep dying.',
-          after: { formAgainMs: 'waitingForAll' },
+          after: { bootstrapRetryMs: 'waitingForAll' },
         },
         bootstrapping: {
           meta: labels.bootstrapping,
@@ -268,7 +268,7 @@ export const membershipMachine = setup({
         src: 'removeMember',
         input: ({ context }) => ({ endpoints: context.endpoints, memberId: stepOf(context, 'remove').memberId }),
         onDone: 'listing',
-        onError: { target: 'waiting', actions: assign({ step: ({ event }) => refused('removed', event.error) }) },
+        onError: { target: 'waiting', actions: assign({ step: ({ event }) => deferredStep('removed', event.error) }) },
       },
       after: { membershipCallMs: 'listing' },
     },
@@ -280,7 +280,7 @@ export const membershipMachine = setup({
         src: 'addLearner',
         input: ({ context }) => ({ endpoints: context.endpoints, peerUrl: stepOf(context, 'add').peerUrl }),
         onDone: 'listing',
-        onError: { target: 'waiting', actions: assign({ step: ({ event }) => refused('added', event.error) }) },
+        onError: { target: 'waiting', actions: assign({ step: ({ event }) => deferredStep('added', event.error) }) },
       },
       after: { membershipCallMs: 'listing' },
     },
@@ -304,7 +304,7 @@ export const membershipMachine = setup({
         src: 'promoteMember',
         input: ({ context }) => ({ endpoints: context.endpoints, memberId: stepOf(context, 'promote').memberId }),
         onDone: 'listing',
-        onError: { target: 'waiting', actions: assign({ step: ({ event }) => refused('promoted', event.error) }) },
+        onError: { target: 'waiting', actions: assign({ step: ({ event }) => deferredStep('promoted', event.error) }) },
       },
       after: { membershipCallMs: 'listing' },
     },
@@ -338,7 +338,7 @@ function stepOf<Kind extends MembershipStep['kind']>({ step }: MembershipContext
   return required(step.kind === kind ? (step as Extract<MembershipStep, { kind: Kind }>) : null, `a ${kind} step`);
 }
 
-function refused(what: string, error: unknown): MembershipStep {
+function deferredStep(what: string, error: unknown): MembershipStep {
   return { kind: 'wait', why: `etcd has not ${what} a member yet: ${reasonOf(error)}` };
 }
 

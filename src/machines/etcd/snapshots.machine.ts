@@ -18,7 +18,7 @@ import { snapshotsLabels as labels, type StateMeta } from '../shared/labels.ts';
 interface SnapshotsContext {
   nodes: readonly ReachableNode[];
   /** The snapshot file that an operator wants restored, or `null`. */
-  wanted: string | null;
+  restoreFile: string | null;
   /** Pending commands, oldest first and without duplicates. */
   queue: readonly SnapshotCommand[];
   /** The id of the running etcd cluster. If it differs from `listedFor`, its id at the last listing, the `isFormer` flags are stale. */
@@ -52,7 +52,7 @@ export const snapshotsMachine = setup({
     enqueue: assign(({ context: { queue } }, command: SnapshotCommand) =>
       queue.some((queued) => fileOf(queued) === fileOf(command)) ? {} : { queue: [...queue, command] },
     ),
-    dequeue: assign(({ context }) => ({ wanted: fileOf(context.queue[0]), queue: context.queue.slice(1) })),
+    dequeue: assign(({ context }) => ({ restoreFile: fileOf(context.queue[0]), queue: context.queue.slice(1) })),
     /** Only a list from the leader can make a snapshot due early. Another member may be empty, or left over from before a recovery. */
     noteAge: assign(({ context }, ageMs: number | null) => ({ ageMs: context.listedFor === '' ? 0 : ageMs })),
     resetAge: assign({ ageMs: 0 }),
@@ -60,26 +60,26 @@ export const snapshotsMachine = setup({
       const taskId = sourceNode(context)?.taskId;
       return taskId === undefined ? {} : { failedOn: [...context.failedOn.filter((other) => other !== taskId), taskId] };
     }),
-    forgetWanted: assign({ wanted: null }),
+    clearFileToRestore: assign({ restoreFile: null }),
     notifySnapshots: sendParent((_, kept: readonly Snapshot[]): SnapshotsToCluster => ({ type: 'snapshots.kept', kept })),
     report: sendParent((_, event: RegentEvent) => reported(event)),
   },
   guards: {
     hasNodes: ({ context }) => context.nodes.length > 0,
-    hasWanted: ({ context }) => context.wanted !== null,
+    hasFileToRestore: ({ context }) => context.restoreFile !== null,
     hasQueued: ({ context }) => context.queue.length > 0,
     isSeeding: ({ context }) => context.isSeeding,
     isListOutdated: ({ context }) => leaderNode(context) !== undefined && context.listedFor !== context.clusterId,
   },
   delays: {
-    ...delaysOf('restoreMs', 'snapshotAgainMs', 'snapshotEveryMs', 'snapshotMs'),
+    ...delaysOf('restoreMs', 'snapshotRetryMs', 'snapshotEveryMs', 'snapshotMs'),
     snapshotDue: ({ context: { ageMs } }) => (ageMs === null ? 0 : Math.max(0, limits.snapshotEveryMs - ageMs)),
   },
 }).createMachine({
   id: 'snapshots',
   context: {
     nodes: [],
-    wanted: null,
+    restoreFile: null,
     queue: [],
     clusterId: '',
     listedFor: '',
@@ -124,10 +124,10 @@ export const snapshotsMachine = setup({
       },
       after: { snapshotMs: 'listingAgain' },
     },
-    listingAgain: { ...retryState('unknown', labels.listing, 'snapshotAgainMs'), always: startQueued },
+    listingAgain: { ...retryState('unknown', labels.listing, 'snapshotRetryMs'), always: startQueued },
     resting: {
       meta: labels.resting,
-      entry: 'forgetWanted',
+      entry: 'clearFileToRestore',
       always: [startQueued, { guard: 'isListOutdated', target: 'unknown' }],
       after: { snapshotDue: [{ guard: 'hasNodes', target: 'due' }, { target: 'unknown' }] },
     },
@@ -146,12 +146,12 @@ export const snapshotsMachine = setup({
         input: ({ context }) => ({
           node: sourceNode(context),
           isLeader: leaderNode(context) !== undefined,
-          isUndo: context.wanted !== null,
+          isUndo: context.restoreFile !== null,
           isFirst: context.ageMs === null,
         }),
         onDone: [
           {
-            guard: 'hasWanted',
+            guard: 'hasFileToRestore',
             target: 'restoring',
             actions: ['resetAge', { type: 'notifySnapshots', params: ({ event }) => event.output }],
           },
@@ -164,9 +164,9 @@ export const snapshotsMachine = setup({
     failed: {
       meta: labels.failed,
       description: 'A restore requires a snapshot of the current data.',
-      entry: ['forgetWanted', 'noteFailure'],
+      entry: ['clearFileToRestore', 'noteFailure'],
       always: startQueued,
-      after: { snapshotAgainMs: 'due' },
+      after: { snapshotRetryMs: 'due' },
     },
     restoring: {
       tags: 'busy',
@@ -205,8 +205,8 @@ function fileOf(command: SnapshotCommand | undefined): string | null {
   return command?.type === 'etcd.restore' ? command.file : null;
 }
 
-function fileToRestore({ wanted }: SnapshotsContext): string {
-  return required(wanted, 'a snapshot to restore');
+function fileToRestore({ restoreFile }: SnapshotsContext): string {
+  return required(restoreFile, 'a snapshot to restore');
 }
 
 /** The last known leader, while it is healthy. If it is lost together with the quorum, no successor is announced. */

@@ -7,28 +7,28 @@ import { createEvent } from '../../domain/events/catalog.ts';
 import { limits } from '../shared/limits.ts';
 import { reportError, reportTimeout } from '../shared/report.ts';
 import { failoverLabels as labels } from '../shared/labels.ts';
-import { failover, oldHostOf, type FailoverContext } from './setup.ts';
+import { failover, jupyterHostOf, type FailoverContext } from './setup.ts';
 
 const cancel = {
   target: '#failover.closing',
   actions: {
     type: 'report',
-    params: ({ context }: { context: FailoverContext }) => createEvent('route.drain_cancelled', { taskId: oldHostOf(context).taskId }),
+    params: ({ context }: { context: FailoverContext }) => createEvent('route.drain_cancelled', { taskId: jupyterHostOf(context).taskId }),
   },
 } as const;
 
 export const draining = failover.createStateConfig({
   meta: labels.lettingGo,
   description: 'The gateways hold new requests and finish those in flight.',
-  always: { guard: not('hasHost'), target: 'closing' },
+  always: { guard: not('hasOldJupyter'), target: 'closing' },
   invoke: {
-    id: 'gatewaysDrain',
-    src: 'gatewaysFollow',
+    id: 'awaitDrain',
+    src: 'awaitGateways',
     input: ({ context }) => ({ epoch: context.route.epoch }),
     onDone: 'ending',
     onError: { target: 'ending', actions: reportError('route.drain_failed') },
   },
-  after: { gatewayFollowMs: { target: 'ending', actions: reportTimeout('route.drain_failed') } },
+  after: { awaitGatewaysMs: { target: 'ending', actions: reportTimeout('route.drain_failed') } },
   initial: 'waiting',
   states: {
     waiting: { description: 'Idle gateways confirm before a probe is needed.', after: { drainProbeAfterMs: 'probing' } },
@@ -37,7 +37,7 @@ export const draining = failover.createStateConfig({
       invoke: {
         id: 'probeFollower',
         src: 'probeFollower',
-        input: ({ context }) => ({ node: oldHostOf(context), timeoutMs: limits.drainProbeMs }),
+        input: ({ context }) => ({ node: jupyterHostOf(context), timeoutMs: limits.drainProbeMs }),
         onDone: [{ guard: ({ event }) => event.output, target: 'finishing' }, cancel],
         onError: cancel,
       },

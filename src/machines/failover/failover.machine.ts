@@ -10,7 +10,7 @@ import { createEvent } from '../../domain/events/catalog.ts';
 import { retryState } from '../shared/delays.ts';
 import { draining } from './draining.ts';
 import { ending } from './fencing.state.ts';
-import { failover, initialContext, isPlannedMove, leaderOf, onLeaderChange, routeActorIds, routedNodeOf } from './setup.ts';
+import { failover, initialContext, isPlannedMove, leaderOf, onLeaderChange, routedNodeOf } from './setup.ts';
 import { limits } from '../shared/limits.ts';
 import { withEvent } from '../shared/params.ts';
 import { reportError, reportTimeout, timedOut } from '../shared/report.ts';
@@ -36,19 +36,19 @@ export const failoverMachine = failover.createMachine({
     open: {
       tags: 'routeOpen',
       meta: labels.open,
-      entry: ['notifyRouteOpen', 'settleFailures'],
+      entry: ['notifyRouteOpen', 'resetFailures'],
       initial: 'looking',
       states: {
         looking: {
           description: 'Detects an exit that was missed during a daemon restart or a broken connection.',
           invoke: {
-            id: 'lookAtJupyter',
-            src: 'lookAtJupyter',
+            id: 'probeJupyter',
+            src: 'probeJupyter',
             input: ({ context }) => ({ node: routedNodeOf(context) }),
             onDone: [
               { guard: ({ event }) => event.output === 'down', target: '#failover.closing', actions: 'reportJupyterDown' },
-              { guard: withEvent('isResponsiveAgain'), target: 'pausing', actions: ['noteAnswer', 'notifyRouteOpen'] },
-              { guard: ({ event }) => event.output === 'answers', target: 'pausing', actions: 'noteAnswer' },
+              { guard: withEvent('isResponsiveAgain'), target: 'pausing', actions: ['resetMissedProbes', 'notifyRouteOpen'] },
+              { guard: ({ event }) => event.output === 'responsive', target: 'pausing', actions: 'resetMissedProbes' },
               { target: 'pausing', actions: 'countMissedProbe' },
             ],
             onError: { target: 'pausing', actions: 'countMissedProbe' },
@@ -58,7 +58,7 @@ export const failoverMachine = failover.createMachine({
         pausing: {
           always: [
             {
-              guard: ({ context }) => context.silences >= limits.jupyterMissesToRestart,
+              guard: ({ context }) => context.missedProbes >= limits.jupyterMissesToRestart,
               target: '#failover.closing',
               actions: 'reportJupyterDown',
             },
@@ -84,7 +84,7 @@ export const failoverMachine = failover.createMachine({
         ],
         'jupyter.died': { guard: withEvent('isRoutedJupyterDead'), target: 'closing' },
         'load.changed': {},
-        'etcd.died': { actions: assign({ suspect: ({ event }) => event.taskId }) },
+        'etcd.died': { actions: assign({ deadLeader: ({ event }) => event.taskId }) },
       },
     },
 
@@ -92,7 +92,7 @@ export const failoverMachine = failover.createMachine({
       tags: 'writingRoute',
       meta: labels.closing,
       invoke: {
-        id: routeActorIds.closeRoute,
+        id: 'closeRoute',
         src: 'closeRoute',
         input: ({ context }) => ({ expected: context.route, drain: isPlannedMove(context) }),
         onDone: [
@@ -115,7 +115,7 @@ export const failoverMachine = failover.createMachine({
         pausing: retryState('reading'),
         reading: {
           invoke: {
-            id: routeActorIds.readRoute,
+            id: 'readRoute',
             src: 'readRoute',
             input: {},
             onDone: [
@@ -138,7 +138,7 @@ export const failoverMachine = failover.createMachine({
     starting: {
       tags: 'startingJupyter',
       meta: labels.starting,
-      entry: ['countAttempt', assign({ host: ({ context }) => context.leader })],
+      entry: ['countAttempt', assign({ jupyterHost: ({ context }) => context.leader })],
       invoke: {
         id: 'startJupyter',
         src: 'startJupyter',
@@ -161,28 +161,28 @@ export const failoverMachine = failover.createMachine({
       meta: labels.starting,
       description: "Reads Jupyter's log and checks the storage to find the cause.",
       invoke: {
-        id: 'explainJupyter',
-        src: 'explainJupyter',
+        id: 'diagnoseJupyter',
+        src: 'diagnoseJupyter',
         input: ({ context }) => ({ node: leaderOf(context) }),
         onDone: { target: 'startingAgain', actions: { type: 'noteFailure', params: ({ event }) => ({ failure: event.output }) } },
         onError: {
           target: 'startingAgain',
           actions: {
             type: 'noteFailure',
-            params: ({ event }) => ({ failure: { isStorage: false, words: `its log could not be read: ${reasonOf(event.error)}` } }),
+            params: ({ event }) => ({ failure: { isStorage: false, reason: `its log could not be read: ${reasonOf(event.error)}` } }),
           },
         },
       },
       on: onLeaderChange('ending'),
       after: {
-        explainJupyterMs: {
+        diagnoseJupyterMs: {
           target: 'startingAgain',
-          actions: { type: 'noteFailure', params: { failure: { isStorage: false, words: 'its log could not be read in time' } } },
+          actions: { type: 'noteFailure', params: { failure: { isStorage: false, reason: 'its log could not be read in time' } } },
         },
       },
     },
     startingAgain: {
-      ...retryState([{ guard: 'canTryAgain', target: 'starting' }, { target: 'failing' }], labels.starting),
+      ...retryState([{ guard: 'canRetry', target: 'starting' }, { target: 'failing' }], labels.starting),
       tags: 'startingJupyter',
       on: onLeaderChange('ending'),
     },
@@ -206,13 +206,13 @@ export const failoverMachine = failover.createMachine({
           description: 'Transfers the leadership to try Jupyter in another container.',
           entry: { type: 'reportJupyterFailing', params: { code: 'jupyter.relocating' } },
           invoke: {
-            id: 'handOver',
-            src: 'handOver',
+            id: 'transferLeadership',
+            src: 'transferLeadership',
             input: ({ context }) => ({ leader: leaderOf(context), avoid: [] }),
             onDone: 'here',
             onError: { target: 'here', actions: reportError('leader.transfer_failed') },
           },
-          after: { handOverMs: { target: 'here', actions: reportTimeout('leader.transfer_failed') } },
+          after: { transferLeadershipMs: { target: 'here', actions: reportTimeout('leader.transfer_failed') } },
         },
         here: {
           meta: labels.failingHere,
@@ -228,7 +228,7 @@ export const failoverMachine = failover.createMachine({
         forWantOfStorage: {
           meta: labels.failingForStorage,
           description: 'The notebook user cannot use the shared storage, which affects all containers.',
-          entry: { type: 'report', params: ({ context }) => createEvent('jupyter.storage_unusable', { reason: context.failure.words }) },
+          entry: { type: 'report', params: ({ context }) => createEvent('jupyter.storage_unusable', { reason: context.failure.reason }) },
           after: { jupyterBackoff: '#failover.starting' },
         },
       },
@@ -238,7 +238,7 @@ export const failoverMachine = failover.createMachine({
       tags: 'writingRoute',
       meta: labels.opening,
       invoke: {
-        id: routeActorIds.openRoute,
+        id: 'openRoute',
         src: 'openRoute',
         input: ({ context }) => ({ expected: context.route, target: leaderOf(context) }),
         onDone: {

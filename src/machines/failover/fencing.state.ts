@@ -14,13 +14,13 @@ const gateways = failover.createStateConfig({
     lettingGo: {
       meta: labels.lettingGo,
       invoke: {
-        id: 'gatewaysFollow',
-        src: 'gatewaysFollow',
+        id: 'awaitGateways',
+        src: 'awaitGateways',
         input: ({ context }) => ({ epoch: context.route.epoch }),
         onDone: 'followed',
         onError: { target: 'lettingGoAgain', actions: reportError('route.gateway_pending') },
       },
-      after: { gatewayFollowMs: { target: 'lettingGoAgain', actions: reportTimeout('route.gateway_pending') } },
+      after: { awaitGatewaysMs: { target: 'lettingGoAgain', actions: reportTimeout('route.gateway_pending') } },
     },
     lettingGoAgain: retryState('lettingGo', labels.lettingGo),
     followed: { meta: labels.followed },
@@ -33,10 +33,15 @@ export const ending = failover.createStateConfig({
     'A new Jupyter starts only after the gateways have disconnected, the old Jupyter has stopped, and etcd has stored the serving ' +
     'lease.',
   type: 'parallel',
-  entry: ['notifyRouteClosed', assign({ attempts: 0, silences: 0 })],
-  exit: assign({ attempts: 0, silences: 0 }),
+  entry: ['notifyRouteClosed', assign({ attempts: 0, missedProbes: 0 })],
+  exit: assign({ attempts: 0, missedProbes: 0 }),
   always: {
-    guard: and([not('hasHost'), not('hasUnseen'), 'hasServingLease', stateIn({ ending: { gateways: 'followed', right: 'given' } })]),
+    guard: and([
+      not('hasOldJupyter'),
+      not('mayHaveUnknownHolder'),
+      'hasServingLease',
+      stateIn({ ending: { gateways: 'followed', right: 'given' } }),
+    ]),
     target: 'starting',
   },
   states: { gateways, jupyter: stopJupyter, right: grantLease, expiry: leaseExpiry },

@@ -13,7 +13,7 @@ export const grantLease = failover.createStateConfig({
         'A new leader gets the serving lease at once. If the leader is unchanged, no container gets it until the old Jupyter ' + 'stops.',
       always: [
         { guard: 'hasNextHolder', target: 'giving' },
-        { guard: not('hasHost'), target: 'unled' },
+        { guard: not('hasOldJupyter'), target: 'unled' },
       ],
       after: { gracefulStopMs: 'unled' },
     },
@@ -23,8 +23,8 @@ export const grantLease = failover.createStateConfig({
       description: 'Containers read the serving lease from etcd, so it is written first.',
       entry: assign({ holder: ({ context }) => nextHolderOf(context) }),
       invoke: {
-        id: 'giveRight',
-        src: 'giveRight',
+        id: 'grantLease',
+        src: 'grantLease',
         input: ({ context }) => ({ leader: leaderOf(context), holder: context.holder }),
         onDone: { target: 'given', actions: { type: 'noteFirstHolder', params: ({ event }) => event.output } },
         onError: { target: 'givingAgain', actions: reportError('jupyter.lease_failed') },
@@ -37,7 +37,7 @@ export const grantLease = failover.createStateConfig({
       meta: labels.given,
       always: [
         { guard: 'hasOtherNextHolder', target: 'kept' },
-        { guard: and([not('hasLeader'), not('hasHost')]), target: 'unled' },
+        { guard: and([not('hasLeader'), not('hasOldJupyter')]), target: 'unled' },
       ],
     },
   },
@@ -54,16 +54,16 @@ export const leaseExpiry = failover.createStateConfig({
       invoke: {
         id: 'awaitEarlyFence',
         src: 'awaitEarlyFence',
-        input: ({ context }) => ({ node: context.host }),
+        input: ({ context }) => ({ node: context.jupyterHost }),
         onDone: {
-          guard: ({ context, event }) => event.output && context.host !== null,
-          actions: ['reportLeaseExpired', assign({ host: null })],
+          guard: ({ context, event }) => event.output && context.jupyterHost !== null,
+          actions: ['reportLeaseExpired', assign({ jupyterHost: null })],
         },
         onError: { actions: reportError('jupyter.lease_failed') },
       },
       after: {
         leaseExpiryMs: [
-          { guard: 'hasHost', target: 'over', actions: ['reportLeaseExpired', 'clearOldJupyter'] },
+          { guard: 'hasOldJupyter', target: 'over', actions: ['reportLeaseExpired', 'clearOldJupyter'] },
           { target: 'over', actions: 'clearOldJupyter' },
         ],
       },

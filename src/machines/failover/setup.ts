@@ -22,17 +22,17 @@ export interface FailoverContext {
   /** The etcd leader, which should host Jupyter. `null` while no leader is known. */
   leader: ReachableNode | null;
   /** The container in which a Jupyter may be running. That Jupyter must stop or be fenced before another one starts. */
-  host: ReachableNode | null;
+  jupyterHost: ReachableNode | null;
   /** The task id in the latest write of the serving lease, which may still be in flight. `null` if that write grants it to no container. */
   holder: string | null;
   /** Whether an earlier daemon may have started a Jupyter that the route does not name. If so, its serving lease must expire first. */
-  hasUnseen: boolean;
+  mayHaveUnknownHolder: boolean;
   /** The task id of a leader whose etcd has died since its Jupyter last answered a probe. Its route is closed without a drain. */
-  suspect: string | null;
+  deadLeader: string | null;
   /** Consecutive attempts to start or to stop Jupyter in the same container. */
   attempts: number;
   /** Consecutive unanswered probes: of the routed Jupyter in `open`, and of the old Jupyter's container in `ending`. */
-  silences: number;
+  missedProbes: number;
   /** Task ids of the containers in which Jupyter has failed to start since the route was last open. */
   failedOn: readonly string[];
   /** Whether an overload has begun or ended since the route was last open. It may then explain those failures. */
@@ -47,18 +47,18 @@ export interface FailoverContext {
 
 type On<Type extends ClusterToFailover['type']> = EventOf<ClusterToFailover, Type>;
 
-const noFailure: JupyterFailure = { isStorage: false, words: '' };
+const noFailure: JupyterFailure = { isStorage: false, reason: '' };
 
 export function initialContext({ route }: FailoverInput): FailoverContext {
   return {
     route,
     leader: null,
-    host: hostNode(route),
+    jupyterHost: hostNode(route),
     holder: null,
-    hasUnseen: true,
-    suspect: null,
+    mayHaveUnknownHolder: true,
+    deadLeader: null,
     attempts: 0,
-    silences: 0,
+    missedProbes: 0,
     failedOn: [],
     hasLoadChanged: false,
     failure: noFailure,
@@ -68,23 +68,20 @@ export function initialContext({ route }: FailoverInput): FailoverContext {
 }
 
 /** The next holder of the serving lease: the leader, or `null` while the old Jupyter may still be running in that same container. */
-export function nextHolderOf({ leader, host }: Pick<FailoverContext, 'leader' | 'host'>): string | null {
-  return leader === null || leader.taskId === host?.taskId ? null : leader.taskId;
+export function nextHolderOf({ leader, jupyterHost }: Pick<FailoverContext, 'leader' | 'jupyterHost'>): string | null {
+  return leader === null || leader.taskId === jupyterHost?.taskId ? null : leader.taskId;
 }
 
 /** Whether the leadership has left the routed container and that container is not known to have failed. */
 export function isPlannedMove(context: FailoverContext): boolean {
-  const { route, host, suspect } = context;
-  return route.container !== null && host !== null && host.taskId !== suspect && nextHolderOf(context) !== null;
+  const { route, jupyterHost, deadLeader } = context;
+  return route.container !== null && jupyterHost !== null && jupyterHost.taskId !== deadLeader && nextHolderOf(context) !== null;
 }
 
 /** The backoff before the next round of attempts to start Jupyter. */
 export function jupyterBackoffMs({ rounds }: FailoverContext): number {
   return backoffMs(rounds, 1, { firstMs: limits.jupyterBackoffMs, maxMs: limits.jupyterBackoffMaxMs });
 }
-
-/** The ids under which the route's actors are invoked. They are released, in the inspector's actor names and event types. */
-export const routeActorIds = { closeRoute: 'closeExposure', readRoute: 'readExposure', openRoute: 'openExposure' } as const;
 
 export const failover = setup({
   types: {
@@ -98,17 +95,17 @@ export const failover = setup({
     closeRoute: promiseSlot<JupyterRoute, { expected: JupyterRoute; drain: boolean }>('closeRoute'),
     readRoute: promiseSlot<JupyterRoute, Record<string, never>>('readRoute'),
     openRoute: promiseSlot<OpenRoute, { expected: JupyterRoute; target: ReachableNode }>('openRoute'),
-    gatewaysFollow: promiseSlot<void, { epoch: number }>('gatewaysFollow'),
+    awaitGateways: promiseSlot<void, { epoch: number }>('awaitGateways'),
     /** Whether the container's etcd member responds and follows another leader. */
     probeFollower: promiseSlot<boolean, { node: ReachableNode; timeoutMs: number }>('probeFollower'),
     /** Whether a standby revoked the container's serving lease. If so, it resolves when that lease has expired. */
     awaitEarlyFence: promiseSlot<boolean, { node: ReachableNode | null }>('awaitEarlyFence'),
-    giveRight: promiseSlot<string | null, { leader: ReachableNode; holder: string | null }>('giveRight'),
+    grantLease: promiseSlot<string | null, { leader: ReachableNode; holder: string | null }>('grantLease'),
     startJupyter: promiseSlot<void, { node: ReachableNode; roster: Roster | null }>('startJupyter'),
     stopJupyter: promiseSlot<JupyterStopResult, { node: ReachableNode }>('stopJupyter'),
-    lookAtJupyter: promiseSlot<JupyterProbeResult, { node: ReachableNode }>('lookAtJupyter'),
-    explainJupyter: promiseSlot<JupyterFailure, { node: ReachableNode }>('explainJupyter'),
-    handOver: promiseSlot<void, { leader: ReachableNode; avoid: readonly string[] }>('handOver'),
+    probeJupyter: promiseSlot<JupyterProbeResult, { node: ReachableNode }>('probeJupyter'),
+    diagnoseJupyter: promiseSlot<JupyterFailure, { node: ReachableNode }>('diagnoseJupyter'),
+    transferLeadership: promiseSlot<void, { leader: ReachableNode; avoid: readonly string[] }>('transferLeadership'),
   },
   actions: {
     report: sendParent((_, event: RegentEvent) => reported(event)),
@@ -116,20 +113,20 @@ export const failover = setup({
       leader?.taskId === context.leader?.taskId ? {} : { leader, attempts: 0 },
     ),
     noteGone: assign(({ context }, { taskId }: On<'container.gone'>) => ({
-      host: context.host?.taskId === taskId ? null : context.host,
+      jupyterHost: context.jupyterHost?.taskId === taskId ? null : context.jupyterHost,
       leader: context.leader?.taskId === taskId ? null : context.leader,
     })),
     /**
-     * Clears `hasUnseen` if `found`, the lease holder at this daemon's first read, is `null` or a container that is already accounted for.
+     * Clears `mayHaveUnknownHolder` if `found`, the lease holder at this daemon's first read, is `null` or a container that is already accounted for.
      */
     noteFirstHolder: assign(({ context }, found: string | null) => {
       const known = [null, context.holder, hostOf(context.route)?.container];
-      return { hasUnseen: context.hasUnseen && !known.includes(found) };
+      return { mayHaveUnknownHolder: context.mayHaveUnknownHolder && !known.includes(found) };
     }),
-    clearOldJupyter: assign({ host: null, hasUnseen: false }),
+    clearOldJupyter: assign({ jupyterHost: null, mayHaveUnknownHolder: false }),
     countAttempt: assign({ attempts: ({ context }) => context.attempts + 1 }),
-    noteAnswer: assign({ silences: 0, suspect: null }),
-    countMissedProbe: assign({ silences: ({ context }) => context.silences + 1 }),
+    resetMissedProbes: assign({ missedProbes: 0, deadLeader: null }),
+    countMissedProbe: assign({ missedProbes: ({ context }) => context.missedProbes + 1 }),
     notifyRouteOpen: sendParent(({ context }): FailoverToCluster => ({
       type: 'service.exposed',
       taskId: routedNodeOf(context).taskId,
@@ -140,22 +137,24 @@ export const failover = setup({
       taskId: routedNodeOf(context).taskId,
     })),
     notifyRouteClosed: sendParent(({ context }): FailoverToCluster => ({ type: 'service.withdrawn', epoch: context.route.epoch })),
-    reportLeaseExpired: sendParent(({ context }) => reported(createEvent('jupyter.lease_expired', { taskId: oldHostOf(context).taskId }))),
+    reportLeaseExpired: sendParent(({ context }) =>
+      reported(createEvent('jupyter.lease_expired', { taskId: jupyterHostOf(context).taskId })),
+    ),
     reportStopFailure: sendParent(({ context }, reason: string) =>
-      reported(createEvent('jupyter.stop_failed', { taskId: oldHostOf(context).taskId, reason })),
+      reported(createEvent('jupyter.stop_failed', { taskId: jupyterHostOf(context).taskId, reason })),
     ),
     reportStartFailure: sendParent(({ context }, reason: string) =>
       reported(createEvent('jupyter.start_failed', { taskId: leaderOf(context).taskId, reason })),
     ),
     reportJupyterDown: sendParent(({ context }) => reported(createEvent('jupyter.down', { taskId: routedNodeOf(context).taskId }))),
     reportJupyterFailing: sendParent(({ context }, { code }: { code: 'jupyter.relocating' | 'jupyter.failing' }) =>
-      reported(createEvent(code, { taskIds: context.failedOn, reason: context.failure.words })),
+      reported(createEvent(code, { taskIds: context.failedOn, reason: context.failure.reason })),
     ),
-    condemnHost: sendParent(({ context }): FailoverToCluster => ({
+    evictJupyterHost: sendParent(({ context }): FailoverToCluster => ({
       type: 'service.condemn',
-      taskId: oldHostOf(context).taskId,
+      taskId: jupyterHostOf(context).taskId,
       why:
-        context.silences >= limits.stopProbeFailures
+        context.missedProbes >= limits.stopProbeFailures
           ? 'it is unresponsive, and its Jupyter may still be running'
           : 'its Jupyter cannot be stopped',
     })),
@@ -178,23 +177,31 @@ export const failover = setup({
      * Resets the failure state when the route opens. If Jupyter failed to start in exactly one container, and that is not the routed one,
      * that container is faulty and is evicted, unless the two starts ran under different loads.
      */
-    settleFailures: enqueueActions(({ context, enqueue }) => {
+    resetFailures: enqueueActions(({ context, enqueue }) => {
       const [failed, ...others] = context.failedOn;
       if (failed !== undefined && others.length === 0 && failed !== context.route.container && !context.hasLoadChanged) {
         enqueue.sendParent({
           type: 'service.condemn',
           taskId: failed,
-          why: `Jupyter does not start in it, but starts in ${routedNodeOf(context).taskId}: ${context.failure.words}`,
+          why: `Jupyter does not start in it, but starts in ${routedNodeOf(context).taskId}: ${context.failure.reason}`,
         } satisfies FailoverToCluster);
       }
-      enqueue.assign({ failedOn: [], hasLoadChanged: false, failure: noFailure, rounds: 0, silences: 0, attempts: 0, suspect: null });
+      enqueue.assign({
+        failedOn: [],
+        hasLoadChanged: false,
+        failure: noFailure,
+        rounds: 0,
+        missedProbes: 0,
+        attempts: 0,
+        deadLeader: null,
+      });
     }),
   },
   guards: {
     isRouteOpen: ({ context }) => context.route.container !== null,
-    isUnresponsive: ({ context }) => context.silences >= limits.jupyterMissesToReport,
+    isUnresponsive: ({ context }) => context.missedProbes >= limits.jupyterMissesToReport,
     isResponsiveAgain: ({ context }, { output }: { output: JupyterProbeResult }) =>
-      output === 'answers' && context.silences >= limits.jupyterMissesToReport,
+      output === 'responsive' && context.missedProbes >= limits.jupyterMissesToReport,
     isRoutedContainerGone: ({ context }, { taskId }: On<'container.gone'>) => taskId === context.route.container,
     isRoutedJupyterDead: ({ context }, { taskId }: On<'jupyter.died'>) => taskId === context.route.container,
     isLeaderJupyterDead: ({ context }, { taskId }: On<'jupyter.died'>) => taskId === context.leader?.taskId,
@@ -202,14 +209,14 @@ export const failover = setup({
     isLeaderGone: ({ context }, { taskId }: On<'container.gone'>) => taskId === context.leader?.taskId,
     isAnotherLeader: ({ context }, { leader }: On<'leader.changed'>) => leader?.taskId !== context.leader?.taskId,
     hasLeader: ({ context }) => context.leader !== null,
-    hasHost: ({ context }) => context.host !== null,
-    hasUnseen: ({ context }) => context.hasUnseen,
+    hasOldJupyter: ({ context }) => context.jupyterHost !== null,
+    mayHaveUnknownHolder: ({ context }) => context.mayHaveUnknownHolder,
     hasNextHolder: ({ context }) => nextHolderOf(context) !== null,
     hasOtherNextHolder: ({ context }) => context.leader !== null && context.holder !== nextHolderOf(context),
     hasServingLease: ({ context }) => context.leader !== null && context.holder === context.leader.taskId,
-    canTryAgain: ({ context }) => context.attempts < limits.jupyterAttempts,
+    canRetry: ({ context }) => context.attempts < limits.jupyterAttempts,
     canRetryStop: ({ context }) => context.attempts < limits.stopAttempts,
-    canRetryProbe: ({ context }) => context.silences + 1 < limits.stopProbeFailures,
+    canRetryProbe: ({ context }) => context.missedProbes + 1 < limits.stopProbeFailures,
     isStorageFailure: ({ context }) => context.failure.isStorage,
     hasFailedElsewhere: ({ context }) => context.failedOn.some((taskId) => taskId !== context.leader?.taskId),
   },
@@ -217,21 +224,21 @@ export const failover = setup({
     ...delaysOf(
       'drainProbeAfterMs',
       'drainProbeMs',
-      'explainJupyterMs',
-      'gatewayFollowMs',
+      'diagnoseJupyterMs',
+      'awaitGatewaysMs',
       'gracefulStopMs',
       'grantLeaseMs',
-      'handOverMs',
+      'transferLeadershipMs',
       'jupyterProbeEveryMs',
       'jupyterProbeMs',
       'killMs',
       'leaseExpiryMs',
       'retryMs',
       'startJupyterMs',
-      'stopAgainMs',
+      'stopRetryMs',
       'stopJupyterMs',
       'storeMs',
-      'unansweredMs',
+      'awaitMesosMs',
     ),
     jupyterBackoff: ({ context }) => jupyterBackoffMs(context),
   },
@@ -245,12 +252,12 @@ export const onLeaderChange = (target: string) => ({
 
 /** The container in which a Jupyter may still be running, even if the route is closed. */
 function hostNode(route: JupyterRoute): ReachableNode | null {
-  const host = hostOf(route);
-  return host === null ? null : { taskId: host.container, address: host.address };
+  const jupyterHost = hostOf(route);
+  return jupyterHost === null ? null : { taskId: jupyterHost.container, address: jupyterHost.address };
 }
 
 export const leaderOf = ({ leader }: FailoverContext): ReachableNode => required(leader, 'a leader');
-export const oldHostOf = ({ host }: FailoverContext): ReachableNode => required(host, 'the container of the old Jupyter');
+export const jupyterHostOf = ({ jupyterHost }: FailoverContext): ReachableNode => required(jupyterHost, 'the container of the old Jupyter');
 
 export function routedNodeOf({ route }: FailoverContext): ReachableNode {
   return required(route.container === null ? null : { taskId: route.container, address: route.address }, 'an open route');

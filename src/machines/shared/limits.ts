@@ -27,7 +27,7 @@ export const limits = {
   relaunchMs: 500,
   relaunchMaxMs: 30_000,
   /** How long an agent is avoided after launches have failed on it. */
-  distrustMs: 300_000,
+  avoidAgentMs: 300_000,
   provisionMs: 30_000,
   startEtcdMs: 15_000,
   /** Deadline for a learner to catch up, or for a new cluster to elect its first leader. */
@@ -54,13 +54,13 @@ export const limits = {
   /** The quorum counts as lost after this long without a leader, if fewer than a majority of the members are healthy. */
   quorumLossMs: 10_000,
   /** A leader that the other members follow is evicted if it does not respond to the daemon for this long. */
-  silentLeaderMs: 8_000,
+  unresponsiveLeaderMs: 8_000,
 
-  formAgainMs: 2_000,
+  bootstrapRetryMs: 2_000,
   /** Deadline for forcing a new cluster from one member. */
   rebuildMs: 20_000,
   /** Interval between checks of whether a lost quorum is permanent. */
-  rebuildAgainMs: 3_000,
+  probeSurvivorsEveryMs: 3_000,
   membershipCallMs: 8_000,
   /** Interval between member listings in a healthy cluster, which detect external changes. */
   membersAuditMs: 10_000,
@@ -68,20 +68,20 @@ export const limits = {
   membershipWaitMs: 100,
 
   /** How long to wait for the gateways to confirm a closed route. Their leases are shorter than this. */
-  gatewayFollowMs: 8_000,
+  awaitGatewaysMs: 8_000,
   /** How long a drain runs before the old leader is probed, and the timeout of that probe. */
   drainProbeAfterMs: 50,
   drainProbeMs: 1_000,
   /** Timeout of one attempt to stop Jupyter. */
   stopJupyterMs: 3_000,
   /** Delay before the next attempt to stop a Jupyter that is still running. */
-  stopAgainMs: 200,
+  stopRetryMs: 200,
   /** Retries of the stop in a responsive container before it is evicted. */
   stopAttempts: 12,
   /** Consecutive failed probes after a stop before the container is evicted. */
   stopProbeFailures: 2,
   /** Delay before the stop is retried in an unresponsive container. Mesos reports a container's exit up to a second late. */
-  unansweredMs: 1_000,
+  awaitMesosMs: 1_000,
   /** If the leader is unchanged, how long its Jupyter may take to stop on request before its serving lease is revoked. */
   gracefulStopMs: 250,
   /** Timeout of a write of the serving lease. */
@@ -94,10 +94,10 @@ export const limits = {
   /** Failed rounds of start attempts after which the containers in which Jupyter failed earlier are tried again. */
   jupyterRounds: 5,
   /** Timeout for reading why Jupyter failed to start. */
-  explainJupyterMs: 8_000,
-  handOverMs: 5_000,
+  diagnoseJupyterMs: 8_000,
+  transferLeadershipMs: 5_000,
   /** Delay after each planned removal or leadership transfer, before the next step is chosen. */
-  drainPauseMs: 1_000,
+  awaitReportsMs: 1_000,
   /** How long a planned removal waits for busy kernels by default. Automatic rebalancing is not urgent, so it waits much longer. */
   kernelWaitMs: 600_000,
   rebalanceKernelWaitMs: 86_400_000,
@@ -115,7 +115,7 @@ export const limits = {
   /** Timeout for sending the roster to Jupyter. */
   rosterMs: 10_000,
   /** Interval between rebalancing attempts while containers share an agent. */
-  spreadEveryMs: 60_000,
+  rebalanceEveryMs: 60_000,
   /** How long a rebalancing attempt waits for a suitable offer. */
   offersMs: 5_000,
   /** Initial and maximum backoff between rounds of attempts to start Jupyter. */
@@ -174,7 +174,7 @@ export const limits = {
 
   /** The interval between etcd snapshots, and the delay after a failed one. */
   snapshotEveryMs: 600_000,
-  snapshotAgainMs: 30_000,
+  snapshotRetryMs: 30_000,
   /** Timeout for taking or listing snapshots. */
   snapshotMs: 30_000,
   restoreMs: 600_000,
@@ -187,7 +187,7 @@ export const limits = {
   storageProbeMs: 6_000,
   storageProbeEveryMs: 4_000,
   /** Delay before the next storage probe after a failed one. */
-  storageProbeAgainMs: 2_000,
+  storageProbeRetryMs: 2_000,
 
   /** Initial and maximum backoff between attempts to subscribe to a Mesos master. */
   subscribeBackoffMs: 250,
@@ -198,7 +198,7 @@ export const limits = {
   /** How long Mesos withholds the resources of an offer that no container needs. A REVIVE clears this filter. */
   refuseIdleSeconds: 3_600,
   /** Interval between REVIVE calls while a container lacks an offer. */
-  seekAgainMs: 5_000,
+  reviveEveryMs: 5_000,
   /** A rollout rolls back if no new container passes its health check for this long. */
   rolloutStepMs: 300_000,
   /** A rollout rolls back if a new container finds no agent, or leads without serving Jupyter, for this long. */

@@ -12,7 +12,7 @@ interface StorageContext {
   /** The round-robin counter that selects the container to probe. */
   turn: number;
   /** The task id of the container being probed. */
-  asked: string;
+  probed: string;
 }
 
 export const storageMachine = setup({
@@ -20,18 +20,18 @@ export const storageMachine = setup({
   actors: { probeStorage: promiseSlot<StorageProbeResult, { node: ReachableNode }>('probeStorage') },
   actions: {
     noteNodes: assign(({ event }) => ({ nodes: event.nodes })),
-    noteProbedNode: assign({ asked: ({ context }) => nodeToProbe(context).taskId }),
+    noteProbedNode: assign({ probed: ({ context }) => nodeToProbe(context).taskId }),
     nextTurn: assign({ turn: ({ context }) => context.turn + 1 }),
     notify: sendParent((_, params: StorageToCluster): StorageToCluster => params),
   },
   guards: {
     hasNodes: ({ context }) => context.nodes.length > 0,
-    isProbedNodePresent: ({ context }) => context.nodes.some(({ taskId }) => taskId === context.asked),
+    isProbedNodePresent: ({ context }) => context.nodes.some(({ taskId }) => taskId === context.probed),
   },
-  delays: delaysOf('storageProbeAgainMs', 'storageProbeEveryMs', 'storageProbeMs'),
+  delays: delaysOf('storageProbeRetryMs', 'storageProbeEveryMs', 'storageProbeMs'),
 }).createMachine({
   id: 'storage',
-  context: { nodes: [], turn: 0, asked: '' },
+  context: { nodes: [], turn: 0, probed: '' },
   initial: 'unknown',
   on: { 'nodes.changed': { actions: 'noteNodes' } },
   states: {
@@ -48,7 +48,7 @@ export const storageMachine = setup({
             src: 'probeStorage',
             input: ({ context }) => ({ node: nodeToProbe(context) }),
             onDone: [
-              { guard: ({ event }) => event.output === 'there', target: '#storage.available', actions: 'nextTurn' },
+              { guard: ({ event }) => event.output === 'available', target: '#storage.available', actions: 'nextTurn' },
               { target: '#storage.unseen', actions: 'nextTurn' },
             ],
             onError: {
@@ -80,12 +80,12 @@ export const storageMachine = setup({
     unseen: {
       meta: labels.unseen,
       description: 'The probed container is unresponsive, so another one is tried.',
-      after: { storageProbeAgainMs: 'probing' },
+      after: { storageProbeRetryMs: 'probing' },
     },
     unavailable: {
       meta: labels.unavailable,
       description: 'Probes the same container again, so that the status does not flap.',
-      after: { storageProbeAgainMs: 'probing' },
+      after: { storageProbeRetryMs: 'probing' },
     },
   },
 });

@@ -72,10 +72,10 @@ export const daemonFaults: readonly Fault[] = [
     name: 'pause',
     help: 'an operator pauses Regent for a while',
     strike(world, random) {
-      if (world.orders.isPaused) return null;
-      world.give({ ...world.orders, isPaused: true });
+      if (world.commands.isPaused) return null;
+      world.give({ ...world.commands, isPaused: true });
       const forMs = random.int(1_000, 30_000);
-      world.clock.setTimeout(() => world.give({ ...world.orders, isPaused: false }), forMs);
+      world.clock.setTimeout(() => world.give({ ...world.commands, isPaused: false }), forMs);
       return { did: `an operator pauses Regent for ${forMs} ms`, forMs };
     },
   },
@@ -84,10 +84,10 @@ export const daemonFaults: readonly Fault[] = [
     help: 'an operator drains a Mesos agent for a while',
     strike(world, random) {
       const hostname = random.pick([...world.mesos.agents.keys()]);
-      if (world.orders.drained.includes(hostname)) return null;
-      world.give(drain(world.orders, hostname));
+      if (world.commands.drained.includes(hostname)) return null;
+      world.give(drain(world.commands, hostname));
       const forMs = random.int(1_000, 60_000);
-      world.clock.setTimeout(() => world.give(undrain(world.orders, hostname)), forMs);
+      world.clock.setTimeout(() => world.give(undrain(world.commands, hostname)), forMs);
       return { did: `an operator drains ${hostname} for ${forMs} ms`, forMs };
     },
   },
@@ -95,12 +95,12 @@ export const daemonFaults: readonly Fault[] = [
     name: 'scale',
     help: 'an operator changes the number of containers for a while',
     strike(world, random) {
-      const present = world.orders.size ?? world.size;
+      const present = world.commands.size ?? world.size;
       const others = Array.from({ length: maxContainers - sizes.least + 1 }, (_, k) => sizes.least + k).filter((size) => size !== present);
       const size = random.pick(others);
-      world.give({ ...world.orders, size });
+      world.give({ ...world.commands, size });
       const forMs = random.int(1_000, 90_000);
-      world.clock.setTimeout(() => world.give({ ...world.orders, size: null }), forMs);
+      world.clock.setTimeout(() => world.give({ ...world.commands, size: null }), forMs);
       return { did: `an operator scales to ${size} containers for ${forMs} ms`, forMs };
     },
   },

@@ -48,7 +48,7 @@ export async function runDeployment(environment: Environment, { makePlan, approv
       ),
       approvePlan: step(() => approve(session.plan)),
       lockHosts: step(() => lockFleet(session.plan.fleet)),
-      supplyHosts: step(
+      uploadToHosts: step(
         () => supply(session),
         () => 'packages and uploads',
       ),
@@ -62,7 +62,7 @@ export async function runDeployment(environment: Environment, { makePlan, approv
       awaitOthers: step(({ part, host }) => awaitOthers(session, part, host)),
       restartHost: step(({ part, host }) => restartHost(session, part, host)),
       finishPass: step(({ part }) => finishPass(session, part)),
-      settleStage: step(
+      awaitJupyter: step(
         ({ stage }) => settle(session, stage),
         () => 'containers and Jupyter',
       ),

@@ -55,7 +55,7 @@ function cases(makeWorld: () => Promise<World>): void {
   let world: World;
   const never = new AbortController().signal;
   const activate = async (store: ClusterStore, onDeposed: (why: string) => void = () => undefined): Promise<ClusterStore> => {
-    await world.until(store.takeCharge({ signal: never, onDeposed }));
+    await world.until(store.acquireLease({ signal: never, onDeposed }));
     return store;
   };
   before(async () => {
@@ -80,7 +80,7 @@ function cases(makeWorld: () => Promise<World>): void {
     await world.until(first.deleteIntent('t2'));
     await world.until(first.deleteIntent('t2'));
     await world.until(first.saveNames(['t1', null]));
-    await world.until(first.saveOrders({ isPaused: true, drained: ['agent1'], size: null }));
+    await world.until(first.saveCommands({ isPaused: true, drained: ['agent1'], size: null }));
     const { generation } = await world.until(first.load());
     await world.until(first.close());
 
@@ -94,7 +94,7 @@ function cases(makeWorld: () => Promise<World>): void {
         intents: [{ ...intent('t1'), address: '10.0.0.7' }],
         names: ['t1', null],
         route: initialRoute,
-        orders: { isPaused: true, drained: ['agent1'], size: null },
+        commands: { isPaused: true, drained: ['agent1'], size: null },
       },
     );
     assert.ok(BigInt(loaded.generation) > BigInt(generation));
@@ -105,7 +105,7 @@ function cases(makeWorld: () => Promise<World>): void {
     const first = await activate(world.daemon());
     const second = world.daemon();
     let isSecondIn = false;
-    const waiting = second.takeCharge({ signal: never, onDeposed: () => undefined }).then(() => (isSecondIn = true));
+    const waiting = second.acquireLease({ signal: never, onDeposed: () => undefined }).then(() => (isSecondIn = true));
     await world.pass(1_000);
     assert.equal(isSecondIn, false);
     await world.until(first.close());
@@ -139,7 +139,7 @@ function cases(makeWorld: () => Promise<World>): void {
       const [first, second] = [world.daemon(), world.daemon()];
       const { promise, resolve } = Promise.withResolvers<string>();
       const callbacks = { onDeposed: () => resolve('deposed'), onRegained: () => resolve('regained') };
-      await world.until(first.takeCharge({ signal: never, mayRegain: () => true, ...callbacks }));
+      await world.until(first.acquireLease({ signal: never, mayRegain: () => true, ...callbacks }));
       await world.revokeDaemonLease();
       if (isSuperseded) await world.until((await activate(second)).close());
       assert.deepEqual([await world.until(promise), first.holdsLease()], [expected, !isSuperseded]);
@@ -171,11 +171,11 @@ function cases(makeWorld: () => Promise<World>): void {
 
   test('a closure is confirmed once every gateway has reported it or lost its lease', async () => {
     const store = await activate(world.daemon());
-    assert.deepEqual(await world.until(store.gatewaysFollowed(1, never)), []);
+    assert.deepEqual(await world.until(store.awaitGateways(1, never)), []);
     await world.report({ id: 'g1', epoch: 4, state: 'open' });
     await world.report({ id: 'g2', epoch: 4, state: 'open' });
     let isFollowed = false;
-    const following = store.gatewaysFollowed(5, never).then((reports) => {
+    const following = store.awaitGateways(5, never).then((reports) => {
       isFollowed = true;
       return reports;
     });
@@ -198,7 +198,7 @@ function cases(makeWorld: () => Promise<World>): void {
     const store = await activate(world.daemon());
     await world.report({ id: 'g3', epoch: 1, state: 'open' });
     const controller = new AbortController();
-    const following = store.gatewaysFollowed(9, controller.signal);
+    const following = store.awaitGateways(9, controller.signal);
     await world.pass(100);
     controller.abort();
     await assert.rejects(world.until(following), code('REGENT_STORE_UNREACHABLE'));
@@ -311,7 +311,7 @@ describe('the store in a real etcd', { skip: noEtcd }, () => {
   };
   const standBy = async (): Promise<ClusterStore> => {
     const store = createClusterStore({ endpoints: [etcd.url], clusterName: 'contract', keyFile, leaseTtlSeconds: 2 });
-    await store.takeCharge({ signal: new AbortController().signal, onDeposed: () => undefined });
+    await store.acquireLease({ signal: new AbortController().signal, onDeposed: () => undefined });
     return store;
   };
 

@@ -4,7 +4,7 @@ import { createClusterStore } from '../../../src/adapters/store/cluster-store.ts
 const [endpoint = '', keyFile = '', leaseTtlSeconds = ''] = process.argv.slice(2);
 const store = createClusterStore({ endpoints: [endpoint], clusterName: 'contract', keyFile, leaseTtlSeconds: Number(leaseTtlSeconds) });
 const print = (line: string): void => void process.stdout.write(`${line}\n`);
-await store.takeCharge({
+await store.acquireLease({
   signal: new AbortController().signal,
   onDeposed: (why) => {
     print(`deposed: ${why}`);

@@ -117,18 +117,18 @@ function cases(makeWorld: () => World): void {
   test('a write through one member is read through all', () => retry(() => world.etcd.putThroughOneGetThroughAll(members, 'k', 'v')));
 
   test('the serving lease is granted only at the revision that was read', async () => {
-    const read = () => retry(() => world.etcd.readRight(members));
+    const read = () => retry(() => world.etcd.readLease(members));
     /** Reads the holder first, because an earlier attempt may have succeeded although its response was lost. */
     const grant = (holder: string | null): Promise<void> =>
       retry(async () => {
-        const current = await world.etcd.readRight(members);
-        if (current.holder !== holder) await world.etcd.giveRight(members, holder, current.revision);
+        const current = await world.etcd.readLease(members);
+        if (current.holder !== holder) await world.etcd.grantLease(members, holder, current.revision);
       });
     const before = await read();
     assert.equal(before.holder, null);
     await grant('m1');
     assert.equal((await read()).holder, 'm1');
-    await assertRefused(() => world.etcd.giveRight(members, 'm2', before.revision), 'REGENT_ETCD_NOT_YET', /meanwhile/);
+    await assertRefused(() => world.etcd.grantLease(members, 'm2', before.revision), 'REGENT_ETCD_NOT_YET', /meanwhile/);
     await grant(null);
     assert.equal((await read()).holder, null);
   });

@@ -94,7 +94,7 @@ function cases(makeWorld: () => Promise<World>): void {
       await world.pass(50);
     }
   };
-  const probeJupyter = (): Promise<string> => world.until(shell.lookAtJupyter(node(), never));
+  const probeJupyter = (): Promise<string> => world.until(shell.probeJupyter(node(), never));
 
   test('an address without a container is unreachable, and provisioning can be cancelled', async () => {
     await assert.rejects(world.until(shell.writeHosts(node(), 'x', never)), code('REGENT_NODE_UNREACHABLE'));
@@ -192,7 +192,7 @@ function cases(makeWorld: () => Promise<World>): void {
       const hasFailed = (): Promise<boolean> => world.daemon().hasFailedRebuild(node(), never);
       await waitFor('a new daemon sees the failure', hasFailed);
       // If the health check started etcd, the next exit would end the container, which holds the only copy.
-      await assert.rejects(shell.tend(node(), { mayServe: true }, never), /etcd did not run/);
+      await assert.rejects(shell.checkHealth(node(), { mayServe: true }, never), /etcd did not run/);
       await world.pass(3_000);
       assert.equal(await hasFailed(), true);
     }
@@ -217,7 +217,7 @@ function cases(makeWorld: () => Promise<World>): void {
     assert.equal(await probeJupyter(), 'down');
     await world.until(shell.startJupyter(node(), never));
     await world.until(shell.startJupyter(node(), never));
-    assert.equal(await probeJupyter(), 'answers');
+    assert.equal(await probeJupyter(), 'responsive');
     await world.until(shell.stopJupyter(node(), never));
     assert.equal(await probeJupyter(), 'down');
     await world.until(shell.stopJupyter(node(), never));
@@ -229,9 +229,9 @@ function cases(makeWorld: () => Promise<World>): void {
   test('provisioning and the health check stop Jupyter only if it may not serve', async () => {
     await world.until(shell.startJupyter(node(), never));
     await world.until(shell.provision(node(), { expectedFingerprint: fingerprint, keepsJupyter: true }, never));
-    await world.until(shell.tend(node(), { mayServe: true }, never));
-    assert.equal(await probeJupyter(), 'answers');
-    await world.until(shell.tend(node(), { mayServe: false }, never));
+    await world.until(shell.checkHealth(node(), { mayServe: true }, never));
+    assert.equal(await probeJupyter(), 'responsive');
+    await world.until(shell.checkHealth(node(), { mayServe: false }, never));
     await waitFor('the health check stops Jupyter', async () => (await probeJupyter()) === 'down');
     await world.until(shell.startJupyter(node(), never));
     await world.until(shell.provision(node(), { expectedFingerprint: fingerprint, keepsJupyter: false }, never));
@@ -239,11 +239,11 @@ function cases(makeWorld: () => Promise<World>): void {
   });
 
   test('a standby Jupyter answers no requests until the daemon tells it to serve', async () => {
-    await world.until(shell.tend(node(), { mayServe: false }, never));
+    await world.until(shell.checkHealth(node(), { mayServe: false }, never));
     await waitFor('a standby has loaded', () => world.hasStandby());
     assert.equal(await probeJupyter(), 'down');
     await world.until(shell.startJupyter(node(), never));
-    assert.equal(await probeJupyter(), 'answers');
+    assert.equal(await probeJupyter(), 'responsive');
     await world.until(shell.stopJupyter(node(), never));
     assert.equal(await probeJupyter(), 'down');
   });
@@ -272,7 +272,7 @@ function cases(makeWorld: () => Promise<World>): void {
     assert.ok(world.hasValidCredentials());
     world.corruptCredentials();
     assert.ok(!world.hasValidCredentials());
-    await world.until(shell.tend(node(), { mayServe: false }, never));
+    await world.until(shell.checkHealth(node(), { mayServe: false }, never));
     assert.ok(world.hasValidCredentials());
   });
 
@@ -280,7 +280,7 @@ function cases(makeWorld: () => Promise<World>): void {
     await world.until(shell.stopJupyter(node(), never));
     world.corruptCredentials();
     await world.until(shell.startJupyter(node(), never));
-    assert.equal(await probeJupyter(), 'answers');
+    assert.equal(await probeJupyter(), 'responsive');
     await world.until(shell.stopJupyter(node(), never));
   });
 
@@ -297,17 +297,17 @@ function cases(makeWorld: () => Promise<World>): void {
 
   test("a failed start is explained by Jupyter's log, or by the storage if its user cannot access that", async () => {
     world.breakJupyter();
-    const explanation = await world.until(shell.explainJupyter(node(), never));
-    assert.deepEqual([explanation.isStorage, /jupyterlab/.test(explanation.words)], [false, true], explanation.words);
+    const explanation = await world.until(shell.diagnoseJupyter(node(), never));
+    assert.deepEqual([explanation.isStorage, /jupyterlab/.test(explanation.reason)], [false, true], explanation.reason);
     world.closeStorage();
     await assert.rejects(
       world.until(shell.probeStorage(node(), never)),
       code('REGENT_NODE_FAILED'),
       "the probe must run as Jupyter's user, not as root",
     );
-    const closed = await world.until(shell.explainJupyter(node(), never));
+    const closed = await world.until(shell.diagnoseJupyter(node(), never));
     assert.equal(closed.isStorage, true);
-    assert.notEqual(closed.words, '');
+    assert.notEqual(closed.reason, '');
     world.openStorage();
   });
 
@@ -392,8 +392,8 @@ async function simulated(): Promise<World> {
     readEtcd: () => '',
     grantServingLease: async () => {
       const endpoints = [{ taskId: current, address: '10.60.0.1' }];
-      const { revision } = await etcd.port('daemon').readRight(endpoints);
-      await etcd.port('daemon').giveRight(endpoints, current, revision);
+      const { revision } = await etcd.port('daemon').readLease(endpoints);
+      await etcd.port('daemon').grantLease(endpoints, current, revision);
     },
     hasStandby: () => containers.all.get(current)?.jupyter === 'warm',
     hasJupyter: () => containers.all.get(current)?.jupyter !== 'down',

@@ -14,9 +14,9 @@ const unset = { replaces: null, address: null, containerId: null, hostKeyFingerp
 const intent = { taskId: 't', slot: 0, incarnation: 1, agentId: 'a', hostname: 'h', etcdStarted: false, ...unset };
 const spec = { image: 'node:1', cpusMillis: 1, memMillis: 1 };
 const rollout = { id: 1, from: spec, to: spec, superseded: [], phase: rolloutPhases[0], reason: '' };
-const orders = { isPaused: true, drained: ['agent1'], size: 3 };
+const commands = { isPaused: true, drained: ['agent1'], size: 3 };
 const open = opening(initialRoute, { container: 't', address: '10.0.0.1', port: 8888 });
-const empty = { frameworkId: null, names: [], orders: defaultCommands, intents: [], route: initialRoute };
+const empty = { frameworkId: null, names: [], commands: defaultCommands, intents: [], route: initialRoute };
 const corrupt = { code: 'REGENT_STORE_CORRUPT' };
 const deposed = { code: 'REGENT_DEPOSED' };
 
@@ -37,7 +37,7 @@ describe('the cluster store', { skip: noEtcd }, () => {
     t.after(() => store.close().then(() => link.close()));
     const restored: string[] = [];
     const activate = (): Promise<void> =>
-      store.takeCharge({ signal: t.signal, onDeposed: () => undefined, onRestored: (keys) => void restored.push(...keys) });
+      store.acquireLease({ signal: t.signal, onDeposed: () => undefined, onRestored: (keys) => void restored.push(...keys) });
     return {
       store,
       other,
@@ -50,7 +50,7 @@ describe('the cluster store', { skip: noEtcd }, () => {
       storedRoute: async () => parseRoute((await valueOf(key.route)) ?? ''),
       /** Writes what an earlier daemon left. */
       fill: async (): Promise<void> => {
-        const values = { [key.frameworkId]: 'id', [key.names]: ['t'], [key.orders]: orders, [key.rollout]: rollout };
+        const values = { [key.frameworkId]: 'id', [key.names]: ['t'], [key.commands]: commands, [key.rollout]: rollout };
         for (const [path, value] of Object.entries({ ...values, [`${key.intents}t`]: intent }))
           await other.put(path, JSON.stringify(value));
         await other.put(key.route, signed(open));
@@ -71,9 +71,9 @@ describe('the cluster store', { skip: noEtcd }, () => {
   test('a standby loads and peeks at what is stored, or at the defaults', async (t) => {
     const { store, fill } = await cluster(t);
     assert.deepEqual(await store.load(), { generation: '0', ...empty });
-    assert.deepEqual(await store.peek(), { route: initialRoute, orders: defaultCommands, intents: [] });
+    assert.deepEqual(await store.peek(), { route: initialRoute, commands: defaultCommands, intents: [] });
     await fill();
-    const peeked = { route: open, orders, intents: [intent] };
+    const peeked = { route: open, commands, intents: [intent] };
     assert.deepEqual(await store.load(), { generation: '0', frameworkId: 'id', names: ['t'], rollout, ...peeked });
     assert.deepEqual(await store.peek(), peeked);
   });
@@ -104,7 +104,7 @@ describe('the cluster store', { skip: noEtcd }, () => {
     const { store, other, key, fill, restoredAfter } = await cluster(t);
     await fill();
     await other.put(`${key.secrets}s`, 'sealed');
-    const keys = [key.route, key.frameworkId, `${key.intents}t`, key.names, key.orders, key.rollout, `${key.secrets}s`];
+    const keys = [key.route, key.frameworkId, `${key.intents}t`, key.names, key.commands, key.rollout, `${key.secrets}s`];
     const restored = await restoredAfter(async () => {
       await store.load();
       for (const path of keys) await other.delete(path);

@@ -15,7 +15,7 @@ describe('fenced writes', { skip: noEtcd }, () => {
 
   test('a repair changes and reports nothing if the store is intact', async (t) => {
     const { writes, other, prefix, key, reported } = await active(t);
-    await other.put(key.orders, 'corrupt, but never read or written by this daemon');
+    await other.put(key.commands, 'corrupt, but never read or written by this daemon');
     await other.put(key.names, '["valid"]');
     const intact = await other.list(prefix);
     await writes.restore();

@@ -24,7 +24,7 @@ describe('records of incidents', { skip: noEtcd }, () => {
   async function activeDaemon(t: TestContext): Promise<ReturnType<typeof createClusterStore>> {
     const store = createClusterStore({ endpoints, clusterName: 'contract', keyFile });
     t.after(() => store.close());
-    await store.takeCharge({ signal: AbortSignal.timeout(30_000), onDeposed: () => undefined });
+    await store.acquireLease({ signal: AbortSignal.timeout(30_000), onDeposed: () => undefined });
     return store;
   }
 

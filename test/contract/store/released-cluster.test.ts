@@ -97,7 +97,7 @@ function infraEtcdTests({ version, name: clusterName, events }: Release): void {
     await eventually(() => client.get('ready'));
     for (const [key, value] of Object.entries<string>(readJson('etcd.json'))) await client.put(key, value);
     store = createClusterStore({ endpoints, clusterName, keyFile, hasLogins: true });
-    await store.takeCharge({ signal: AbortSignal.timeout(30_000), onDeposed: () => undefined });
+    await store.acquireLease({ signal: AbortSignal.timeout(30_000), onDeposed: () => undefined });
   });
   after(async () => {
     await store?.close();

@@ -53,7 +53,7 @@ describe('tampering with the keys in a real etcd', { skip: noEtcd }, () => {
     const store = newStore();
     const deposed: string[] = [];
     const restored: string[] = [];
-    await store.takeCharge({
+    await store.acquireLease({
       signal: new AbortController().signal,
       onDeposed: (why) => deposed.push(why),
       onRestored: (keys) => restored.push(...keys),
@@ -163,7 +163,7 @@ describe('tampering with the keys in a real etcd', { skip: noEtcd }, () => {
     await store.replaceSecret('token', 'newer');
     await store.close();
     const restored: string[] = [];
-    await standby.takeCharge({
+    await standby.acquireLease({
       signal: new AbortController().signal,
       onDeposed: () => undefined,
       onRestored: (keys) => restored.push(...keys),
@@ -233,7 +233,7 @@ describe('tampering with the keys in a real etcd', { skip: noEtcd }, () => {
       const refused = code('REGENT_UNKNOWN_FORMAT');
       await assert.rejects(open().secret('jupyter-token', never), refused);
       await assert.rejects(open().load(), refused);
-      await assert.rejects(open().takeCharge({ signal: t.signal, onDeposed: () => undefined }), refused);
+      await assert.rejects(open().acquireLease({ signal: t.signal, onDeposed: () => undefined }), refused);
       await assert.rejects(deleteContainerState([etcd.url], 'old', keyFile, false), refused);
       assert.deepEqual((await client.list('/regent/old/')).keys, keys);
       assert.deepEqual(readFileSync(keyFile), oldKey);

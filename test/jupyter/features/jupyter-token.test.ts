@@ -71,7 +71,7 @@ function cases(): void {
   }
 
   test('a standby that missed a rotation gets the new token when it starts to serve', async () => {
-    await shell.tend(node, { mayServe: false }, never);
+    await shell.checkHealth(node, { mayServe: false }, never);
     token = 'second';
     await shell.startJupyter(node, never);
     assert.equal((await get('/api/me?token=first')).status, 403);
@@ -92,7 +92,7 @@ function cases(): void {
   });
 
   test('the next health check completes an interrupted rotation', () =>
-    assertRevokedBy(async () => assert.equal(await shell.lookAtJupyter(node, never), 'answers')));
+    assertRevokedBy(async () => assert.equal(await shell.probeJupyter(node, never), 'responsive')));
 
   test('a daemon that starts during a pause completes an interrupted rotation', async () => {
     const successor = createNodeShell(options);
@@ -101,7 +101,7 @@ function cases(): void {
 
   test('a deposed daemon does not bring its token back', async () => {
     const deposed = createNodeShell({ ...options, jupyterToken: 'first', isActive: () => false });
-    await deposed.lookAtJupyter(node, never).finally(() => void deposed.close());
+    await deposed.probeJupyter(node, never).finally(() => void deposed.close());
     assert.equal((await get('/api/me?token=first')).status, 403);
   });
 

@@ -295,15 +295,15 @@ export const mutants: readonly Mutant[] = [
     'failover/stop-jupyter.region',
     'fence-skipped',
     'a Jupyter that does not end is left to itself',
-    "entry: 'condemnHost',",
+    "entry: 'evictJupyterHost',",
     'entry: assign({ host: null }),',
   ),
   part(
     'failover/fencing.state',
     'old-jupyter-left',
     'the old Jupyter is not ended',
-    "and([not('hasHost'), not('hasUnseen'),",
-    "and([not('hasUnseen'),",
+    "and([not('hasOldJupyter'), not('mayHaveUnknownHolder'),",
+    "and([not('mayHaveUnknownHolder'),",
   ),
   part(
     'failover/fencing.state',
@@ -337,7 +337,7 @@ export const mutants: readonly Mutant[] = [
     'failover/fencing.state',
     'unseen-not-waited-out',
     'a Jupyter that an earlier daemon started without exposing it may serve on beside the next one',
-    "not('hasUnseen'), ",
+    "not('mayHaveUnknownHolder'), ",
     '',
   ),
   actors(
@@ -443,7 +443,7 @@ export const mutants: readonly Mutant[] = [
     'drained-agent-used',
     'containers are launched on a drained agent',
     'const offers = made.filter((offer) => !isUnusable(offer));',
-    'const offers = made.filter((offer) => !isAgentSuspect(context, offer));',
+    'const offers = made.filter((offer) => !isAgentUnconfirmed(context, offer));',
   ),
   domain(
     'etcd/membership',
@@ -805,14 +805,14 @@ export const mutants: readonly Mutant[] = [
     'etcd/leader-watch',
     'old-leader-told',
     'a leader that is not one any more goes on being trusted',
-    "{ target: '#electing', reenter: true, actions: [noteStatuses, 'notifyHealthy', 'takeLeader', 'notifyLeaderLost'] },",
+    "{ target: '#electing', reenter: true, actions: [noteStatuses, 'notifyHealthy', 'noteLeader', 'notifyLeaderLost'] },",
     "{ target: 'pausing', actions: [noteStatuses, 'notifyHealthy'] },",
   ),
   machine(
     'storage/storage',
     'storage-never-back',
     'storage that was away once is away for ever',
-    "does not flap.',\n      after: { storageProbeAgainMs: 'probing' },",
+    "does not flap.',\n      after: { storageProbeRetryMs: 'probing' },",
     "does not flap.',",
   ),
   machine(
@@ -970,7 +970,7 @@ export const mutants: readonly Mutant[] = [
     'store',
     'gateways-not-waited-for',
     'the gateways are not waited for',
-    '    await store.gatewaysFollowed(epoch, signal);\n',
+    '    await store.awaitGateways(epoch, signal);\n',
     '    void epoch;\n    void signal;\n',
   ),
 
@@ -979,7 +979,7 @@ export const mutants: readonly Mutant[] = [
     'store-blamed-on-container',
     'a record that the infra etcd refuses counts as a try to provision the container',
     "retryState('pinned',",
-    "retryState([{ guard: 'canTryAgain', target: 'provisioning' }, { target: '#condemned' }],",
+    "retryState([{ guard: 'canRetry', target: 'provisioning' }, { target: '#condemned' }],",
   ),
   machine(
     'containers/container',
@@ -1083,9 +1083,9 @@ export const mutants: readonly Mutant[] = [
     'containers/node-watch',
     'reported-and-hurried',
     'a container that was just reported as silent is looked after as often as one that may only be slow',
-    "guard: 'hasFailedOften',\n                target: 'pausing',\n                actions: ['noteFailure', { type: " +
+    "guard: 'hasReachedFailureLimit',\n                target: 'pausing',\n                actions: ['noteFailure', { type: " +
       "'notifyUnresponsive', params: ({ event })",
-    "guard: 'hasFailedOften',\n                target: 'pausingBriefly',\n                actions: ['noteFailure', " +
+    "guard: 'hasReachedFailureLimit',\n                target: 'pausingBriefly',\n                actions: ['noteFailure', " +
       "{ type: 'notifyUnresponsive', params: ({ event })",
   ),
   domain(

@@ -37,7 +37,7 @@ describe('a broken agent', () => {
   test('gets a container again some time after its repair', async () => {
     const world = await replaceOnBrokenAgent('launches', 7);
     world.mesos.broken.clear();
-    await world.run(limits.distrustMs + 2 * limits.spreadEveryMs);
+    await world.run(limits.avoidAgentMs + 2 * limits.rebalanceEveryMs);
     await becomesHealthy(world, 60_000);
     assert.equal(onAgent(world, 'agent2').length, 1);
     world.end();

@@ -49,7 +49,7 @@ describe('a container that is partitioned', () => {
       const { world, leader } = await healthyWorld(seed);
       for (const place of [...world.daemons.places, ...world.gateways.map((gateway) => gateway.place)]) world.network.cut(place, leader);
       world.reconsider();
-      await isReplaced(world, leader, limits.silentLeaderMs + 2 * limits.killMs + 10_000);
+      await isReplaced(world, leader, limits.unresponsiveLeaderMs + 2 * limits.killMs + 10_000);
       assert.deepEqual(world.eventsOf('quorum.lost'), []);
     }
   });

@@ -93,7 +93,7 @@ test('a partitioned run is lost, and retried only if its job says so and its con
 test('a drain waits for a run', async () => {
   const world = await whileRunning(3, 50_000);
   const host = hostOf(world);
-  world.give({ ...world.orders, drained: [world.store.intents.get(host.taskId)?.hostname ?? ''] });
+  world.give({ ...world.commands, drained: [world.store.intents.get(host.taskId)?.hostname ?? ''] });
   await until(world, () => !host.alive);
   await until(world, () => statusesOf(world)[0] !== 'running');
   assert.equal(statusesOf(world)[0], 'succeeded');

@@ -87,7 +87,7 @@ test('a standby revokes nothing if only it has lost the leader, or if the cluste
     for (const place of world.daemons.places) if (place !== world.daemonPlace) world.network.cut(place, taskId);
     assert.equal(await world.run(15_000, () => !world.isHealthy()), false);
     world.give({ ...defaultCommands, isPaused: true });
-    await reach(world, 5_000, () => world.store.orders.isPaused);
+    await reach(world, 5_000, () => world.store.commands.isPaused);
     world.containers.freeze(taskId, true);
     await world.run(15_000);
     assert.deepEqual(world.eventsOf('jupyter.lease_revoked'), []);

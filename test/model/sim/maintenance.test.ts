@@ -34,10 +34,10 @@ test('certificates are renewed during a pause of two hours, also by a daemon tha
   const world = new SimWorld({ seed: 1, size: 3, agents: 3 });
   world.startDaemon();
   assert.ok(await world.run(60_000, () => world.isHealthy()));
-  world.give({ ...world.orders, isPaused: true });
+  world.give({ ...world.commands, isPaused: true });
   for (const daemon of ['first', 'second']) {
     await world.run(3_600_000);
-    assert.ok(world.store.orders.isPaused);
+    assert.ok(world.store.commands.isPaused);
     const agesMs = world.containers.living.map(({ certifiedMs }) => world.clock.now() - certifiedMs);
     assert.equal(agesMs.filter((ageMs) => ageMs < 600_000).length, 3, `${daemon} daemon: ${agesMs.join()}`);
     world.killDaemon();

@@ -120,11 +120,11 @@ test('a rollout survives one killed container, but not new containers that keep 
 });
 
 test('a rollout completes across a pause, a drain and a resize', async () => {
-  for (const orders of [{ ...defaultCommands, isPaused: true }, drain(defaultCommands, 'agent1'), { ...defaultCommands, size: 5 }]) {
+  for (const commands of [{ ...defaultCommands, isPaused: true }, drain(defaultCommands, 'agent1'), { ...defaultCommands, size: 5 }]) {
     const world = await cluster(4);
     await begin(world, { image: 'new' });
     await reach(world, () => world.store.rollout?.phase === 'rolling');
-    world.give(orders);
+    world.give(commands);
     await world.run(200_000);
     world.give(defaultCommands);
     await reach(world);

@@ -32,7 +32,7 @@ describe('scaling', () => {
         await scaleTo(world, to);
         world.give(defaultCommands);
         await becomesHealthy(world);
-        await world.run(2 * limits.spreadEveryMs);
+        await world.run(2 * limits.rebalanceEveryMs);
         await becomesHealthy(world);
         world.end();
       }

@@ -104,7 +104,7 @@ test('a switchover moves Jupyter to the candidate, and replaces neither a contai
       const [from, to = ''] = [site.leader, site.followers[index]];
       const askedMs = world.clock.now();
       site.switchOver(to);
-      await site.reach(() => site.context.exposed.container === to);
+      await site.reach(() => site.context.route.container === to);
       const { atMs, downtimeMs, ...entry } = site.history.at(-1) ?? assert.fail();
       assert.partialDeepStrictEqual(entry, {
         kind: 'switchover',
@@ -139,7 +139,7 @@ test('the leader, an unknown task and an unresponsive follower are refused, and 
     }
     assert.deepEqual(world.eventsOf('leader.transferring'), []);
     site.switchOver(null);
-    await site.reach(() => site.context.exposed.container === other);
+    await site.reach(() => site.context.route.container === other);
   }));
 
 test('a request that is repeated after it has taken effect succeeds, and moves nothing', () =>
@@ -147,7 +147,7 @@ test('a request that is repeated after it has taken effect succeeds, and moves n
     const [leader, candidate = '', other = ''] = [site.leader, ...site.followers];
     await site.request({ candidate, leader });
     for (const body of [{ candidate, leader }, { leader }])
-      assert.equal((await site.request(body)).epoch, site.context.exposed.epoch - 1, 'the client waits for a later epoch');
+      assert.equal((await site.request(body)).epoch, site.context.route.epoch - 1, 'the client waits for a later epoch');
     assert.deepEqual([site.leader, world.eventsOf('leader.transferring').length], [candidate, 1]);
     await assert.rejects(site.request({ candidate: other, leader }), /the leader has changed/);
   }));
@@ -184,11 +184,11 @@ test('a drain is a switchover with its reason, and a container on the drained ag
   simulate(async (site, world) => {
     const { leader } = site;
     const agent = site.agentOf(leader);
-    world.give({ ...world.orders, drained: [agent] });
+    world.give({ ...world.commands, drained: [agent] });
     await site.reach(() => site.history.length > 0);
     assert.match(switchoverObstacle(site.context, leader) ?? '', /is about to be removed/);
     await site.reach(() => world.containers.living.every(({ taskId }) => taskId !== leader));
-    world.give({ ...world.orders, drained: [] });
+    world.give({ ...world.commands, drained: [] });
     await site.settle();
     assert.deepEqual(
       site.history.map(({ kind, cause }) => [kind, cause.endsWith(`${agent} is drained`)]),
@@ -200,7 +200,7 @@ test("an operator's switchover does not interrupt a drain's wait for a cell", ()
   simulate(async (site, world) => {
     world.kernels.cellRate = 0;
     for (const kernel of world.kernels.running) kernel.busyUntilMs = world.clock.now() + 60_000;
-    world.give({ ...world.orders, drained: [site.agentOf(site.leader)] });
+    world.give({ ...world.commands, drained: [site.agentOf(site.leader)] });
     await site.reach(() => world.eventsOf('kernel.awaited').length > 0);
     site.switchOver(null);
     await world.run(10_000);

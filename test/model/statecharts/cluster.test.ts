@@ -75,7 +75,7 @@ const fresh: StoredCluster = {
   intents: [],
   names: [],
   route: initialRoute,
-  orders: defaultCommands,
+  commands: defaultCommands,
 };
 const formed: StoredCluster = {
   generation: '2',
@@ -83,7 +83,7 @@ const formed: StoredCluster = {
   intents: [intent(0), intent(1), { ...intent(2), incarnation: 0, taskId: 'c-s2-g0-i1' }, intent(2)],
   names: [b, a, c],
   route: { epoch: 4, container: b, address: addressOf(1), port: 8888 },
-  orders: defaultCommands,
+  commands: defaultCommands,
 };
 
 const spec = { image: 'node', cpusMillis: 500, memMillis: 500_000 };
@@ -230,11 +230,11 @@ function novelty(run: Run): readonly string[] {
     `the majority is dead ${hasDeadMajority(context)}`,
   ];
   const well = members.length + context.healthy.length + context.listed.length;
-  const serves = context.exposed.container === context.leader?.taskId ? `on the leader ${context.leader?.taskId}` : 'elsewhere';
+  const serves = context.route.container === context.leader?.taskId ? `on the leader ${context.leader?.taskId}` : 'elsewhere';
   return [
     // A drain needs a healthy cluster, which takes many events to reach. Each step towards it counts as new, so that the search continues.
-    `${well} of what is well, Jupyter ${serves}, drained: ${context.orders.drained.join()}${hasSharedAgent(context.reports) ? ', crowded' : ''}`,
-    `${context.size} containers, to be ${context.orders.size}`,
+    `${well} of what is well, Jupyter ${serves}, drained: ${context.commands.drained.join()}${hasSharedAgent(context.reports) ? ', crowded' : ''}`,
+    `${context.size} containers, to be ${context.commands.size}`,
     `overloaded ${context.isOverloaded}, ${leaves.find((leaf) => leaf.includes('leadership'))}, ${facts[0]}, ${mayLive(context).length > 1}`,
     `slow ${mayBeSlow(context, a)}, can lose the first ${canLose(context.listed, aliveIn(context), [a])}, ${facts[1]}`,
     // The maintenance region depends on the reports and not on other regions, so it is not paired with them.
@@ -280,40 +280,40 @@ describeStatechart(clusterMachine.provide({ delays: { overloadGraceMs } }) as un
   inputs: [{ name: 'c', size, need: { cpusMillis: 500, memMillis: 500_000 }, image: 'node', onQuorumLoss: 'auto' }],
   events: ({ snapshot }) => ((snapshot.context as ClusterContext).size > size ? [...events, ...extraSlotEvents] : events),
   answers: {
-    takeCharge: () => [undefined],
-    watchCharge: () => [],
-    guardRoute: () => [],
+    acquireLease: () => [undefined],
+    watchLease: () => [],
+    fenceLostLeader: () => [],
     loadCluster: () => [
       fresh,
       formed,
-      { ...formed, orders: { ...defaultCommands, isPaused: true } },
-      { ...formed, orders: { ...defaultCommands, size: size + 1 } },
+      { ...formed, commands: { ...defaultCommands, isPaused: true } },
+      { ...formed, commands: { ...defaultCommands, size: size + 1 } },
       // A scale-down whose surplus container is still running.
-      { ...formed, intents: [...formed.intents, surplusIntent], orders: { ...defaultCommands, size } },
+      { ...formed, intents: [...formed.intents, surplusIntent], commands: { ...defaultCommands, size } },
       { ...formed, names: [...formed.names, null, null] },
     ],
     saveFrameworkId: () => [undefined],
     publishNames: ({ input }) => {
       const { table, nodes } = input as { table: string; nodes: readonly ReachableNode[] };
       return [
-        { table, written: nodes.map(({ taskId }) => taskId), refused: [] },
-        { table, written: [], refused: ['writing the hosts table in c-s0-g1-i1 failed (1)'] },
+        { table, written: nodes.map(({ taskId }) => taskId), publishErrors: [] },
+        { table, written: [], publishErrors: ['writing the hosts table in c-s0-g1-i1 failed (1)'] },
       ];
     },
-    forgetNames: () => [undefined],
+    clearNames: () => [undefined],
     tearDown: () => [undefined],
-    saveOrders: () => [undefined],
+    saveCommands: () => [undefined],
     rebuildEtcd: () => [
-      { kind: 'alone', taskId: a, revision: '7' },
+      { kind: 'forced', taskId: a, revision: '7' },
       { kind: 'unchanged', why: 'a majority of its members may still live' },
       { kind: 'unconfirmed', why: 'the surviving members may lack acknowledged writes of users' },
       { kind: 'voteless', taskIds: [a] },
     ],
     recoverEtcd: () => [
-      { kind: 'alone', taskId: a, revision: '7' },
+      { kind: 'forced', taskId: a, revision: '7' },
       { kind: 'voteless', taskIds: [a] },
     ],
-    handOver: () => [undefined],
+    transferLeadership: () => [undefined],
     evacuation: () => [undefined],
     load: () => [],
     roster: () => [],
@@ -367,34 +367,34 @@ describeStatechart(clusterMachine.provide({ delays: { overloadGraceMs } }) as un
     'while paused, it only keeps its lease, renews certificates and stores the pause': () => (step) => {
       if (!step.to.matches('paused')) return;
       assert.deepEqual(
-        step.started.map(({ slot }) => slot).filter((slot) => !['watchCharge', 'saveOrders', 'certificates'].includes(slot)),
+        step.started.map(({ slot }) => slot).filter((slot) => !['watchLease', 'saveCommands', 'certificates'].includes(slot)),
         [],
       );
       assert.deepEqual(step.toldChildren, []);
     },
     'a drained agent gets no container, and is emptied one container at a time while the cluster is healthy': () => (step) => {
-      const { orders } = step.from.context as ClusterContext;
+      const { commands } = step.from.context as ClusterContext;
       for (const { event } of step.toldChildren)
-        if (event.type === 'offer.assigned') assert.ok(!orders.drained.includes((event['offer'] as PlacementOffer).hostname));
+        if (event.type === 'offer.assigned') assert.ok(!commands.drained.includes((event['offer'] as PlacementOffer).hostname));
       const moved = step.toldChildren.filter(({ event }) => event['cause'] === 'drain');
       assert.ok(new Set(moved.map(({ id }) => id)).size <= 1);
-      const isHandingOver = step.started.some(({ slot }) => slot === 'handOver') && !isEvent(step, 'leader.switchover');
-      if (moved.length === 0 && !isHandingOver) return;
-      const { healthy, exposed, leader, size } = contextOf(step);
+      const isTransferring = step.started.some(({ slot }) => slot === 'transferLeadership') && !isEvent(step, 'leader.switchover');
+      if (moved.length === 0 && !isTransferring) return;
+      const { healthy, route, leader, size } = contextOf(step);
       assert.deepEqual(
-        [reportsOf(step).filter(({ phase }) => phase === 'member' || phase === 'outOfReach').length, healthy.length, exposed.container],
+        [reportsOf(step).filter(({ phase }) => phase === 'member' || phase === 'outOfReach').length, healthy.length, route.container],
         [size, size, leader?.taskId],
       );
     },
     'a switchover starts only while the leader serves, and only towards its candidate, a healthy voter': () => (step) => {
-      const started = step.started.find(({ slot }) => slot === 'handOver');
+      const started = step.started.find(({ slot }) => slot === 'transferLeadership');
       if (started === undefined || !isEvent(step, 'leader.switchover')) return;
-      const { listed, leader, exposed, orders } = contextOf(step);
+      const { listed, leader, route, commands } = contextOf(step);
       const { avoid } = started.input as { avoid: readonly string[] };
       if (step.move?.kind === 'event' && 'isUrgent' in step.move.event) {
         const candidates = listed.filter(({ name }) => !avoid.includes(name));
-        const fit = reportsOf(step).filter(({ phase, hostname }) => phase === 'member' && !orders.drained.includes(hostname ?? ''));
-        assert.ok(candidates.length > 0 && exposed.container === leader?.taskId);
+        const fit = reportsOf(step).filter(({ phase, hostname }) => phase === 'member' && !commands.drained.includes(hostname ?? ''));
+        assert.ok(candidates.length > 0 && route.container === leader?.taskId);
         for (const { name, isLearner } of candidates)
           assert.ok(!isLearner && name !== leader?.taskId && fit.some(({ taskId }) => taskId === name));
         return;
@@ -403,11 +403,11 @@ describeStatechart(clusterMachine.provide({ delays: { overloadGraceMs } }) as un
         listed.filter(({ name }) => !avoid.includes(name)),
         [member(1)],
       );
-      assert.deepEqual([leader?.taskId, exposed.container], [a, a]);
-      assert.ok(aliveIn(contextOf(step)).includes(b) && !orders.drained.includes('agent1'));
+      assert.deepEqual([leader?.taskId, route.container], [a, a]);
+      assert.ok(aliveIn(contextOf(step)).includes(b) && !commands.drained.includes('agent1'));
     },
     'the target size changes only after the store shows that etcd has formed': () => (step) => {
-      const sizeIn = ({ context }: { context: unknown }): number | null => (context as ClusterContext).orders.size;
+      const sizeIn = ({ context }: { context: unknown }): number | null => (context as ClusterContext).commands.size;
       if (isEvent(step, 'cluster.scale') && sizeIn(step.to) !== sizeIn(step.from))
         assert.notDeepEqual((step.from.context as ClusterContext).published, {});
     },
@@ -425,12 +425,12 @@ describeStatechart(clusterMachine.provide({ delays: { overloadGraceMs } }) as un
     'rebalancing moves one container at a time, never the leader, and only in a healthy cluster': () => (step) => {
       const moved = step.toldChildren.filter(({ event }) => event['cause'] === 'rebalance');
       if (moved.length === 0) return;
-      const { healthy, exposed, leader, reports, size } = step.from.context as ClusterContext;
+      const { healthy, route, leader, reports, size } = step.from.context as ClusterContext;
       const id = moved[0]?.id ?? '';
       assert.equal(moved.length, 1);
       assert.notEqual(reports[Number(id.slice(-1))]?.taskId, leader?.taskId);
       assert.deepEqual(
-        [Object.values(reports).filter(({ phase }) => phase === 'member').length, healthy.length, exposed.container],
+        [Object.values(reports).filter(({ phase }) => phase === 'member').length, healthy.length, route.container],
         [size, size, leader?.taskId],
       );
     },
@@ -518,8 +518,8 @@ describeStatechart(clusterMachine.provide({ delays: { overloadGraceMs } }) as un
       let known: readonly string[] = [];
       return (step) => {
         if (!isServing(step)) return;
-        const { troubles } = contextOf(step);
-        const distrusted = avoidedAgents(troubles);
+        const { launchFailures } = contextOf(step);
+        const distrusted = avoidedAgents(launchFailures);
         assert.equal(step.to.matches({ serving: { agents: 'distrusted' } }), distrusted.length > 0);
         for (const agentId of distrusted)
           assert.equal(fieldsOf(step, 'agent.avoided').filter(({ agent }) => agent === agentId).length, known.includes(agentId) ? 0 : 1);
@@ -547,14 +547,14 @@ describeStatechart(clusterMachine.provide({ delays: { overloadGraceMs } }) as un
     },
     'offers are revived when a container needs one, but a Jupyter failover goes first': () => (step) => {
       if (!isServing(step)) return;
-      const { reports, shortage, leader, exposed } = contextOf(step);
+      const { reports, shortage, leader, route } = contextOf(step);
       const isSeeking = step.to.matches({ serving: { placement: 'seekingOffers' } });
       const isLetting = step.to.matches({ serving: { placement: 'lettingJupyterMove' } });
       const lacksOne = reportsOf(step).some(({ phase }) => phase === 'wanted');
       assert.equal(isSeeking || isLetting, lacksOne && shortage === '');
       if (isLetting && !step.from.matches({ serving: { placement: 'lettingJupyterMove' } })) {
-        const isServed = Object.values(reports).some(({ taskId, phase }) => taskId === exposed.container && phase !== 'lost');
-        assert.ok(leader?.taskId !== exposed.container || !isServed);
+        const isServed = Object.values(reports).some(({ taskId, phase }) => taskId === route.container && phase !== 'lost');
+        assert.ok(leader?.taskId !== route.container || !isServed);
       }
       const wasSeeking = step.from.matches({ serving: { placement: 'seekingOffers' } });
       if (isSeeking && !wasSeeking) assert.ok(sentOf(step, 'offers.revive').length > 0);
@@ -625,7 +625,7 @@ describeStatechart(clusterMachine.provide({ delays: { overloadGraceMs } }) as un
         if (event.type === 'leader.gained' || event.type === 'leader.lost')
           assert.equal(event.type === 'leader.gained', taskId === contextOf(step).leader?.taskId);
         if (event.type === 'jupyter.exposed' || event.type === 'jupyter.withdrawn')
-          assert.equal(event.type === 'jupyter.exposed', taskId === contextOf(step).exposed.container);
+          assert.equal(event.type === 'jupyter.exposed', taskId === contextOf(step).route.container);
       }
     },
     'no task has two hostnames, none is cleared unless all members are dead, and the leader is NAME-0': () => {
@@ -635,7 +635,7 @@ describeStatechart(clusterMachine.provide({ delays: { overloadGraceMs } }) as un
         assert.equal(new Set(holders).size, holders.length);
         if (step.answered?.slot !== 'loadCluster') {
           const before = (step.from.context as ClusterContext).names;
-          const areForgotten = step.answered?.slot === 'forgetNames' && step.answered.state === 'done';
+          const areForgotten = step.answered?.slot === 'clearNames' && step.answered.state === 'done';
           if (areForgotten) assert.deepEqual(holders, []);
           else assert.ok(holders.length >= before.filter((holder) => holder !== null).length, 'a name is forgotten');
         }
@@ -651,7 +651,7 @@ describeStatechart(clusterMachine.provide({ delays: { overloadGraceMs } }) as un
         const isAudited = step.from.matches({ serving: { naming: 'auditing' } }) && !step.to.matches({ serving: { naming: 'auditing' } });
         if (isAudited && (step.move?.kind === 'wait' || step.answered?.slot === 'publishNames')) has = {};
         // All containers have died with their tables, although the model reuses their task ids.
-        if (step.answered?.slot === 'forgetNames' && step.move?.kind === 'answer') has = {};
+        if (step.answered?.slot === 'clearNames' && step.move?.kind === 'answer') has = {};
         if (step.answered?.slot === 'publishNames' && step.move?.kind === 'answer') {
           const { table, written } = step.move.output as { table: string; written: readonly string[] };
           for (const taskId of written) has[taskId] = table;
@@ -683,11 +683,11 @@ describeStatechart(clusterMachine.provide({ delays: { overloadGraceMs } }) as un
     },
     'a failure to write a hosts table is reported once per reason': () => (step) => {
       if (step.answered?.slot !== 'publishNames' || step.move?.kind !== 'answer') return;
-      const { refused } = step.move.output as { refused: readonly string[] };
-      const known = (step.from.context as ClusterContext).refused;
+      const { publishErrors } = step.move.output as { publishErrors: readonly string[] };
+      const known = (step.from.context as ClusterContext).publishErrors;
       assert.deepEqual(
         fieldsOf(step, 'names.publish_failed'),
-        refused.filter((why) => !known.includes(why)).map((reason) => ({ reason })),
+        publishErrors.filter((why) => !known.includes(why)).map((reason) => ({ reason })),
       );
     },
     'the address of a dead container is dropped as soon as another container has it': () => (step) => {
@@ -737,7 +737,7 @@ describeStatechart(clusterMachine.provide({ delays: { overloadGraceMs } }) as un
           ...(phase === 'lost' ? [taskId] : []),
           ...(step.to.matches({ serving: { membership: 'beginningAnew' } }) &&
           !step.from.matches({ serving: { membership: 'beginningAnew' } })
-            ? [(step.from.context as ClusterContext).exposed.container].filter((container) => container !== null)
+            ? [(step.from.context as ClusterContext).route.container].filter((container) => container !== null)
             : []),
         ],
       );
@@ -795,17 +795,17 @@ describeStatechart(clusterMachine.provide({ delays: { overloadGraceMs } }) as un
         assert.equal(Object.keys(context.reports).length, context.size, 'a slot has not reported yet');
         assert.deepEqual(mayLive(context), [], 'a member may still be running');
         assert.equal(fieldsOf(step, 'etcd.all_members_lost').length, 1);
-        const exposed = (step.from.context as ClusterContext).exposed.container;
-        if (exposed !== null && step.move?.kind === 'event' && step.move.event.type === 'container.changed')
+        const route = (step.from.context as ClusterContext).route.container;
+        if (route !== null && step.move?.kind === 'event' && step.move.event.type === 'container.changed')
           assert.ok(
-            sentOf(step, 'container.gone').some((event) => event['taskId'] === exposed),
+            sentOf(step, 'container.gone').some((event) => event['taskId'] === route),
             'the route to the dead container stays open',
           );
       }
       for (const { slot } of step.started)
-        if (slot === 'forgetNames') assert.equal(context.exposed.container, null, 'the route is still open');
+        if (slot === 'clearNames') assert.equal(context.route.container, null, 'the route is still open');
       const resets = sentOf(step, 'members.dead');
-      assert.equal(resets.length, step.answered?.slot === 'forgetNames' && step.answered.state === 'done' && isServing(step) ? 1 : 0);
+      assert.equal(resets.length, step.answered?.slot === 'clearNames' && step.answered.state === 'done' && isServing(step) ? 1 : 0);
       if (isServing(step) && isFormed(context) && Object.keys(context.reports).length === context.size && mayLive(context).length === 0)
         assert.ok(begins, 'all members are dead, but no new cluster is bootstrapped');
     },
@@ -817,7 +817,7 @@ describeStatechart(clusterMachine.provide({ delays: { overloadGraceMs } }) as un
       assert.deepEqual(sentOf(step, 'leader.changed'), [{ type: 'leader.changed', leader: null }]);
       assert.deepEqual(
         sentOf(step, 'jupyter.died').map((event) => event['taskId'] as unknown),
-        context.exposed.container === null ? [] : [context.exposed.container],
+        context.route.container === null ? [] : [context.route.container],
       );
     },
     'the id that replaces a removed framework is stored only after the executor shutdown period': () => {
@@ -900,12 +900,12 @@ describeStatechart(clusterMachine.provide({ delays: { overloadGraceMs } }) as un
     'a stored cluster of another size is refused and left untouched, unless an operator scaled it': () => (step) => {
       assert.equal(contextOf(step).names.length, contextOf(step).size);
       if (step.answered?.slot !== 'loadCluster' || step.move?.kind !== 'answer') return;
-      const { names, orders, intents } = step.move.output as StoredCluster;
+      const { names, commands, intents } = step.move.output as StoredCluster;
       const { size: before } = step.from.context as ClusterContext;
-      assert.equal(step.to.value === 'refused', orders.size === null && names.length !== 0 && names.length !== before);
+      assert.equal(step.to.value === 'refused', commands.size === null && names.length !== 0 && names.length !== before);
       if (step.to.value === 'refused') return assert.deepEqual([step.started, step.toldChildren], [[], []]);
       // During a scale-down, the size includes the surplus containers that are still stored.
-      const wanted = orders.size === null ? before : Math.max(orders.size, ...intents.map(({ slot }) => slot + 1));
+      const wanted = commands.size === null ? before : Math.max(commands.size, ...intents.map(({ slot }) => slot + 1));
       assert.equal(contextOf(step).size, wanted);
       assert.deepEqual(contextOf(step).names.slice(0, names.length), names.length === 0 ? [] : names);
     },

@@ -5,27 +5,27 @@ import { describeStatechart } from './statechart.ts';
 
 const plainSteps = [
   'lockHosts',
-  'supplyHosts',
+  'uploadToHosts',
   'vacateHosts',
   'recordStage',
   'retireHosts',
   'awaitOthers',
   'restartHost',
   'finishPass',
-  'settleStage',
+  'awaitJupyter',
 ];
 
 /** For each step, the steps that may immediately precede it. */
 const predecessors: Readonly<Record<string, readonly string[]>> = {
   approvePlan: ['makePlan'],
   lockHosts: ['approvePlan'],
-  supplyHosts: ['lockHosts'],
-  vacateHosts: ['supplyHosts', 'settleStage'],
+  uploadToHosts: ['lockHosts'],
+  vacateHosts: ['uploadToHosts', 'awaitJupyter'],
   recordStage: ['vacateHosts'],
   retireHosts: ['recordStage'],
   startPass: ['retireHosts', 'finishPass'],
   restartHost: ['awaitOthers'],
-  settleStage: ['finishPass'],
+  awaitJupyter: ['finishPass'],
 };
 
 describeStatechart(deploymentMachine, {

@@ -38,8 +38,8 @@ function trackHosts(exposed: string | null): (run: Run) => ReadonlySet<string> {
     if (move?.kind === 'event' && move.event.type === 'container.gone') hosts.delete(String(move.event['taskId']));
     // The fencing delay has passed since the serving lease was revoked, so its former holder has stopped.
     if (hasLeaseExpired(run.last)) hosts.clear();
-    const isDown = answered?.id === 'lookAtHost' && move?.kind === 'answer' && move.output === 'down';
-    const isEnded = answered?.slot === 'stopJupyter' && move?.kind === 'answer' && move.output === 'ended';
+    const isDown = answered?.id === 'probeOldJupyter' && move?.kind === 'answer' && move.output === 'down';
+    const isEnded = answered?.slot === 'stopJupyter' && move?.kind === 'answer' && move.output === 'stopped';
     const isFenced = answered?.slot === 'awaitEarlyFence' && move?.kind === 'answer' && move.output === true;
     const node = isEnded || isDown || isFenced ? (answered.input as { node: ReachableNode | null }).node : null;
     if (node !== null) hosts.delete(node.taskId);
@@ -57,20 +57,20 @@ const inputs: readonly { readonly route: JupyterRoute }[] = [
 
 /** Bounds the search: large counters are explored in full only while there is no leader and no start has failed. */
 function shape(context: Context, { value }: Pick<Snapshot, 'value'>) {
-  const { route, leader, host, suspect, attempts, silences, failedOn, failure, rounds } = context;
+  const { route, leader, jupyterHost, deadLeader, attempts, missedProbes, failedOn, failure, rounds } = context;
   const at = JSON.stringify(value);
   const isAlone = leader === null && failedOn.length === 0;
   const isTrying = /starting|asking|failing/.test(at);
   return [
     route.container,
     leader?.taskId,
-    host?.taskId,
+    jupyterHost?.taskId,
     isTrying || (isAlone && /ending/.test(at)) ? attempts : Math.min(attempts, 1),
-    isAlone && /open/.test(at) ? silences : Math.min(silences, 1),
+    isAlone && /open/.test(at) ? missedProbes : Math.min(missedProbes, 1),
     [failedOn.some((taskId) => taskId === leader?.taskId), failedOn.some((taskId) => taskId !== leader?.taskId)],
     isTrying && failure.isStorage,
     isTrying && rounds > 1,
-    at.includes('"open"') && suspect === route.container,
+    at.includes('"open"') && deadLeader === route.container,
   ];
 }
 
@@ -81,12 +81,12 @@ function novelty({ snapshot }: Run): readonly string[] {
   if (!snapshot.matches('ending')) return [JSON.stringify([snapshot.value, told])];
   type Regions = Record<'gateways' | 'jupyter' | 'right' | 'expiry', unknown>;
   const { gateways, jupyter, right, expiry } = (snapshot.value as { ending: Regions }).ending;
-  const { leader, host, holder, hasUnseen, failedOn } = context;
+  const { leader, jupyterHost, holder, mayHaveUnknownHolder, failedOn } = context;
   return [
     ['jupyter', jupyter, told],
-    ['right', right, leader?.taskId, host?.taskId, holder],
-    ['expiry', expiry, right, host === null, hasUnseen],
-    ['gateways', gateways, right, host === null, leader === null, failedOn],
+    ['right', right, leader?.taskId, jupyterHost?.taskId, holder],
+    ['expiry', expiry, right, jupyterHost === null, mayHaveUnknownHolder],
+    ['gateways', gateways, right, jupyterHost === null, leader === null, failedOn],
   ].map((key) => JSON.stringify(key));
 }
 
@@ -106,29 +106,29 @@ describeStatechart(failoverMachine, {
     closeRoute: ({ input }) => [next(input)],
     openRoute: ({ input }) => [next(input)],
     readRoute: (_, run) => possibleRoutes(run),
-    gatewaysFollow: () => [undefined],
+    awaitGateways: () => [undefined],
     probeFollower: () => [true, false],
     awaitEarlyFence: () => [true, false],
     // Every call resolves with the holder that the first one found.
-    giveRight: (_, { steps }) => {
-      const first = steps.find(({ answered }) => answered?.slot === 'giveRight' && answered.state === 'done')?.move;
-      return first?.kind === 'answer' ? [first.output] : [null, 'unseen'];
+    grantLease: (_, { steps }) => {
+      const first = steps.find(({ answered }) => answered?.slot === 'grantLease' && answered.state === 'done')?.move;
+      return first?.kind === 'answer' ? [first.output] : [null, 'unknown'];
     },
     startJupyter: () => [undefined],
-    stopJupyter: () => ['ended', 'unseen'],
-    lookAtJupyter: () => ['answers', 'silent', 'down'],
-    explainJupyter: () => [
-      { isStorage: false, words: 'no module named jupyterlab' },
-      { isStorage: true, words: 'permission denied' },
+    stopJupyter: () => ['stopped', 'unreachable'],
+    probeJupyter: () => ['responsive', 'unresponsive', 'down'],
+    diagnoseJupyter: () => [
+      { isStorage: false, reason: 'no module named jupyterlab' },
+      { isStorage: true, reason: 'permission denied' },
     ],
-    handOver: () => [undefined],
+    transferLeadership: () => [undefined],
   },
   shape,
   novelty,
   silent: {
-    'failover.asking after explainJupyterMs': 'that the log could not be read is said with what comes of it',
-    'failover.asking when explainJupyter fails': 'that the log could not be read is said with what comes of it',
-    'failover.ending.jupyter.running.lookingAtHost when lookAtHost fails (1)': 'that Jupyter did not end was said when the look began',
+    'failover.asking after diagnoseJupyterMs': 'that the log could not be read is said with what comes of it',
+    'failover.asking when diagnoseJupyter fails': 'that the log could not be read is said with what comes of it',
+    'failover.ending.jupyter.running.lookingAtHost when probeOldJupyter fails (1)': 'that Jupyter did not end was said when the look began',
   },
   rests: ['ending.right.unled'],
   laws: {
@@ -143,17 +143,17 @@ describeStatechart(failoverMachine, {
       () =>
       ({ to, started, told }) => {
         if (!to.matches('draining')) return;
-        assert.ok(started.every(({ slot }) => slot === 'gatewaysFollow' || slot === 'probeFollower'));
+        assert.ok(started.every(({ slot }) => slot === 'awaitGateways' || slot === 'probeFollower'));
         assert.ok(told.every(({ type }) => type !== 'service.withdrawn'));
-        assert.notEqual((to.context as Context).host, null);
+        assert.notEqual((to.context as Context).jupyterHost, null);
       },
     'a change of leader drains, and a failure does not':
       () =>
       ({ from, move, started }) => {
         const close = started.find(({ slot }) => slot === 'closeRoute');
         if (close === undefined || !(from.matches('open') || from.matches('draining'))) return;
-        const { host, suspect } = from.context as Context;
-        const isMove = move?.kind === 'event' && move.event.type === 'leader.changed' && host !== null && host.taskId !== suspect;
+        const { jupyterHost, deadLeader } = from.context as Context;
+        const isMove = move?.kind === 'event' && move.event.type === 'leader.changed' && jupyterHost !== null && jupyterHost.taskId !== deadLeader;
         assert.equal((close.input as { drain: boolean }).drain, isMove);
       },
     'no Jupyter starts while another may run': () => {
@@ -165,7 +165,7 @@ describeStatechart(failoverMachine, {
           if (slot !== 'startJupyter') continue;
           const { taskId } = (input as { node: ReachableNode }).node;
           assert.deepEqual(
-            [...hosts].filter((host) => host !== taskId),
+            [...hosts].filter((jupyterHost) => jupyterHost !== taskId),
             [],
             `Jupyter starts on ${taskId}`,
           );
@@ -181,12 +181,12 @@ describeStatechart(failoverMachine, {
       let unseenSinceMs: number | null = null;
       return (step) => {
         const { started, answered, from, move, atMs } = step;
-        const { host, hasUnseen } = from.context as Context;
+        const { jupyterHost, mayHaveUnknownHolder } = from.context as Context;
         if (!from.matches('ending')) revokedAtMs = null;
-        if (answered?.slot === 'giveRight' && answered.state === 'done') {
+        if (answered?.slot === 'grantLease' && answered.state === 'done') {
           holder = (answered.input as { holder: string | null }).holder;
-          revokedAtMs = holder === host?.taskId ? null : (revokedAtMs ?? atMs);
-          if (hasUnseen && move?.kind === 'answer' && move.output === 'unseen') unseenSinceMs ??= atMs;
+          revokedAtMs = holder === jupyterHost?.taskId ? null : (revokedAtMs ?? atMs);
+          if (mayHaveUnknownHolder && move?.kind === 'answer' && move.output === 'unknown') unseenSinceMs ??= atMs;
         }
         if (hasLeaseExpired(step))
           assert.ok(revokedAtMs !== null && atMs - revokedAtMs >= limits.leaseExpiryMs, 'it may still hold the serving lease');
@@ -199,7 +199,7 @@ describeStatechart(failoverMachine, {
     'no Jupyter is stopped while the route is open, and none starts before the gateways confirm the current closure': () => {
       let followed = -1;
       return ({ started, answered, to }) => {
-        if (answered?.slot === 'gatewaysFollow' && answered.state === 'done') followed = (answered.input as { epoch: number }).epoch;
+        if (answered?.slot === 'awaitGateways' && answered.state === 'done') followed = (answered.input as { epoch: number }).epoch;
         const { route } = to.context as Context;
         for (const { slot } of started) {
           if (!['startJupyter', 'stopJupyter', 'openRoute'].includes(slot)) continue;
@@ -269,20 +269,20 @@ describeStatechart(failoverMachine, {
         assert.notDeepEqual(to.value, from.value);
       },
     'the route closes if Jupyter is down or misses the allowed number of probes, and not before': () => {
-      let silences = 0;
+      let missedProbes = 0;
       return ({ from, started, answered, stopped, move, to }) => {
-        if (!from.matches('open')) silences = 0;
+        if (!from.matches('open')) missedProbes = 0;
         if (!from.matches({ open: 'looking' }) || move?.kind === 'event') return;
         const isSilent =
           answered?.state === 'failed' ||
-          stopped.some(({ slot }) => slot === 'lookAtJupyter') ||
-          (move?.kind === 'answer' && move.output === 'silent');
-        silences = isSilent ? silences + 1 : 0;
+          stopped.some(({ slot }) => slot === 'probeJupyter') ||
+          (move?.kind === 'answer' && move.output === 'unresponsive');
+        missedProbes = isSilent ? missedProbes + 1 : 0;
         const isDown = move?.kind === 'answer' && move.output === 'down';
         assert.equal(
           started.some(({ slot }) => slot === 'closeRoute'),
-          isDown || silences >= limits.jupyterMissesToRestart,
-          `${silences} missed probes in ${JSON.stringify(to.value)}`,
+          isDown || missedProbes >= limits.jupyterMissesToRestart,
+          `${missedProbes} missed probes in ${JSON.stringify(to.value)}`,
         );
       };
     },
@@ -305,8 +305,8 @@ describeStatechart(failoverMachine, {
           silent = 0;
           responses = 0;
         }
-        const isLate = move?.kind === 'wait' && stopped.some(({ id }) => id === 'lookAtHost');
-        if (answered?.id === 'lookAtHost' || isLate) {
+        const isLate = move?.kind === 'wait' && stopped.some(({ id }) => id === 'probeOldJupyter');
+        if (answered?.id === 'probeOldJupyter' || isLate) {
           const hasAnswered = answered?.state === 'done';
           silent = hasAnswered ? 0 : silent + 1;
           if (hasAnswered) responses += 1;
@@ -372,7 +372,7 @@ describeStatechart(failoverMachine, {
       ({ started, to }) => {
         const { failedOn, failure, leader } = to.context as Context;
         for (const { slot, input } of started) {
-          if (slot !== 'handOver') continue;
+          if (slot !== 'transferLeadership') continue;
           assert.deepEqual((input as { leader: ReachableNode }).leader, leader);
           assert.deepEqual([failedOn, failure.isStorage], [[leader?.taskId], false]);
         }
@@ -381,9 +381,9 @@ describeStatechart(failoverMachine, {
       () =>
       ({ from, to, told }) => {
         if (!to.matches('failing') || from.matches('failing')) return;
-        const { words } = (to.context as Context).failure;
-        assert.notEqual(words, '');
-        assert.ok(told.some(({ type, fields }) => type === 'decision' && (fields as { reason?: string }).reason === words));
+        const { reason } = (to.context as Context).failure;
+        assert.notEqual(reason, '');
+        assert.ok(told.some(({ type, fields }) => type === 'decision' && (fields as { reason?: string }).reason === reason));
       },
   },
 });

@@ -20,7 +20,7 @@ function statuses(leader: string, term: string, { silent = '', lost = '' } = {})
     }));
 }
 
-const looks: readonly (readonly MemberStatus[])[] = [
+const polls: readonly (readonly MemberStatus[])[] = [
   statuses('a', '2'),
   statuses('b', '2'),
   statuses('b', '3'),
@@ -32,7 +32,7 @@ const looks: readonly (readonly MemberStatus[])[] = [
   [],
 ];
 
-const isLongWait = (name: string): boolean => /electing after silentLeaderMs/.test(name);
+const isLongWait = (name: string): boolean => /electing after unresponsiveLeaderMs/.test(name);
 
 interface Context {
   leader: Leader | null;
@@ -42,12 +42,12 @@ interface Context {
   voters: number;
   statuses: readonly MemberStatus[];
   endpoints: typeof nodes;
-  eldest: readonly string[];
+  oldestFirst: readonly string[];
 }
 
-function intervalMs(hasLeader: boolean, { endpoints, eldest }: Context): number {
+function intervalMs(hasLeader: boolean, { endpoints, oldestFirst }: Context): number {
   if (!hasLeader) return limits.electingPollMs;
-  return endpoints.some(({ taskId }) => !eldest.includes(taskId)) ? limits.joiningPollMs : limits.settledPollMs;
+  return endpoints.some(({ taskId }) => !oldestFirst.includes(taskId)) ? limits.joiningPollMs : limits.settledPollMs;
 }
 
 describeStatechart(leaderWatchMachine, {
@@ -56,8 +56,8 @@ describeStatechart(leaderWatchMachine, {
     { type: 'members.changed', endpoints: nodes.slice(0, 1), voters: 3 },
     { type: 'members.changed', endpoints: nodes, voters: 3 },
   ],
-  answers: { readStatuses: () => looks, callElection: () => [undefined] },
-  shape: ({ leader, latest, hasTriggeredElection, healthy, voters, statuses, endpoints, eldest }: Context) => [
+  answers: { readStatuses: () => polls, callElection: () => [undefined] },
+  shape: ({ leader, latest, hasTriggeredElection, healthy, voters, statuses, endpoints, oldestFirst }: Context) => [
     leader,
     latest,
     hasTriggeredElection,
@@ -65,7 +65,7 @@ describeStatechart(leaderWatchMachine, {
     voters,
     statuses,
     endpoints,
-    eldest.toSorted(),
+    oldestFirst.toSorted(),
   ],
   maxTimings: fewTimings,
   silent: {
@@ -141,14 +141,14 @@ describeStatechart(leaderWatchMachine, {
         const { leader, latest } = to.context as Context;
         for (const { slot, input } of started)
           if (slot === 'readStatuses') {
-            const { known, looks, pauseMs, ...asked } = input as StatusPoll;
+            const { known, maxPolls, pauseMs, ...asked } = input as StatusPoll;
             assert.deepEqual(asked, { endpoints, timeoutMs: limits.statusTimeoutMs, voters: 3, leader, latest });
             const { statuses, healthy } = to.context as Context;
             const knowing = statuses.filter(({ leaderId }) => leaderId !== '0').map(({ taskId }) => taskId);
             const isTold = knowing.join() === healthy.join();
             assert.deepEqual(known, isTold ? statuses : []);
             // Polls are not batched while there is no leader.
-            assert.equal(looks, to.matches('settled') ? limits.unchangedPolls : 1);
+            assert.equal(maxPolls, to.matches('settled') ? limits.unchangedPolls : 1);
             assert.equal(pauseMs, intervalMs(to.matches('settled'), to.context as Context));
           }
       };
@@ -156,18 +156,18 @@ describeStatechart(leaderWatchMachine, {
     'triggers one election as soon as the leader has died, and only then': () => {
       let latest: Leader | null = null;
       return ({ move, started, from, to }) => {
-        const ended = latest;
+        const deadLeader = latest;
         const { leader } = to.context as Context;
         // Members that have not noticed the leader's death still report it, which must not count as a new leader.
         if (leader !== (from.context as Context).leader) latest = leader ?? latest;
         const calls = started.filter(({ slot }) => slot === 'callElection').map(({ input }) => input as Election);
-        if (move?.kind !== 'event' || ended === null || from.matches('callingElection')) return assert.deepEqual(calls, []);
+        if (move?.kind !== 'event' || deadLeader === null || from.matches('callingElection')) return assert.deepEqual(calls, []);
         const endpoints = move.event['endpoints'] as typeof nodes;
         const others = (from.context as Context).statuses.filter(({ taskId }) => endpoints.some((node) => node.taskId === taskId));
-        const isDue = endpoints.every(({ taskId }) => taskId !== ended.taskId) && others.length > 0;
+        const isDue = endpoints.every(({ taskId }) => taskId !== deadLeader.taskId) && others.length > 0;
         assert.equal(calls.length, isDue ? 1 : 0);
         for (const call of calls) {
-          assert.deepEqual(call.ended, ended);
+          assert.deepEqual(call.deadLeader, deadLeader);
           assert.equal(endpoints.find(({ taskId }) => taskId === call.voter.taskId)?.address, call.voter.address);
         }
         if (isDue) latest = null;

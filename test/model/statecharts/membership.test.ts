@@ -171,7 +171,7 @@ describeStatechart(membershipMachine, {
         }
         const bootstrap = told.find(({ type }) => type === 'membership.bootstrap');
         if (bootstrap === undefined) return;
-        if (failedAtMs !== null) assert.ok(atMs - failedAtMs >= limits.formAgainMs);
+        if (failedAtMs !== null) assert.ok(atMs - failedAtMs >= limits.bootstrapRetryMs);
         initialMembers = bootstrap['taskIds'] as readonly unknown[];
       };
     },

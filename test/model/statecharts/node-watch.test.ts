@@ -19,7 +19,7 @@ describeStatechart(nodeWatchMachine, {
   ],
   answers: {
     followReports: () => [],
-    tend: () => [null, limits.starvedMsPerS * 0.75, limits.starvedMsPerS * 2].map((cpuWaitMsPerS) => ({ cpuWaitMsPerS })),
+    checkHealth: () => [null, limits.starvedMsPerS * 0.75, limits.starvedMsPerS * 2].map((cpuWaitMsPerS) => ({ cpuWaitMsPerS })),
   },
   // The full count is explored in only one combination of the other regions.
   shape: ({ mayServe, failures }: { mayServe: boolean; failures: number }, snapshot) => [mayServe, mayServe && snapshot.matches({ cpu: 'enough', reports: 'following' }) ? failures % (limits.slowHealthCheckFailures + limits.healthCheckFailures) : failures % limits.healthCheckFailures],
@@ -36,7 +36,7 @@ describeStatechart(nodeWatchMachine, {
       let mayServe = true;
       return ({ move }, run) => {
         if (move?.kind === 'event' && move.event.type.startsWith('jupyter.')) mayServe = move.event.type === 'jupyter.allowed';
-        for (const { slot, input } of run.running) if (slot === 'tend') assert.deepEqual(input, { node, mayServe });
+        for (const { slot, input } of run.running) if (slot === 'checkHealth') assert.deepEqual(input, { node, mayServe });
       };
     },
     "forwards the supervisor's reports, and reconnects after a delay if the connection breaks": () => {
@@ -60,12 +60,12 @@ describeStatechart(nodeWatchMachine, {
       let due: { readonly sinceMs: number; readonly pauseMs: number } | null = null;
       let failures = 0;
       return ({ move, answered, stopped, started, atMs }) => {
-        const isStarted = started.some(({ slot }) => slot === 'tend');
+        const isStarted = started.some(({ slot }) => slot === 'checkHealth');
         if (isStarted && due !== null) assert.equal(atMs - due.sinceMs, due.pauseMs);
         // A change of `mayServe` restarts the delay.
         if (isStarted || (move?.kind === 'event' && move.event.type.startsWith('jupyter.'))) due = null;
-        const isLate = move?.kind === 'wait' && stopped.some(({ slot }) => slot === 'tend');
-        if (answered?.slot !== 'tend' && !isLate) return;
+        const isLate = move?.kind === 'wait' && stopped.some(({ slot }) => slot === 'checkHealth');
+        if (answered?.slot !== 'checkHealth' && !isLate) return;
         failures = answered?.state === 'done' ? 0 : failures + 1;
         if (failures === limits.healthCheckFailures) failures = 0;
         due = { sinceMs: atMs, pauseMs: failures > 0 ? limits.healthCheckRetryMs : limits.healthCheckEveryMs };
@@ -75,7 +75,7 @@ describeStatechart(nodeWatchMachine, {
       let isStarved = false;
       return ({ answered, move, told }) => {
         const figures = told.filter(({ type }) => type === 'cpu.short').map(({ waitMsPerS }) => waitMsPerS as number | null);
-        if (answered?.slot !== 'tend' || move?.kind !== 'answer') return assert.deepEqual(figures, []);
+        if (answered?.slot !== 'checkHealth' || move?.kind !== 'answer') return assert.deepEqual(figures, []);
         const figure = (move.output as NodeCheckResult).cpuWaitMsPerS;
         const wasStarved = isStarved;
         isStarved = (figure ?? 0) > (wasStarved ? limits.starvedMsPerS / 2 : limits.starvedMsPerS);
@@ -86,9 +86,9 @@ describeStatechart(nodeWatchMachine, {
       let failures = 0;
       return ({ move, answered, stopped, told }) => {
         const before = failures;
-        const isLate = move?.kind === 'wait' && stopped.some(({ slot }) => slot === 'tend');
-        if (answered?.slot === 'tend' && answered.state === 'done') failures = 0;
-        if ((answered?.slot === 'tend' && answered.state === 'failed') || isLate) failures += 1;
+        const isLate = move?.kind === 'wait' && stopped.some(({ slot }) => slot === 'checkHealth');
+        if (answered?.slot === 'checkHealth' && answered.state === 'done') failures = 0;
+        if ((answered?.slot === 'checkHealth' && answered.state === 'failed') || isLate) failures += 1;
         const silent = told.filter(({ type }) => type === 'node.silent');
         assert.equal(silent.length, failures > before && failures % limits.healthCheckFailures === 0 ? 1 : 0);
         for (const { isOverdue = false } of silent) assert.equal(isOverdue, failures >= limits.slowHealthCheckFailures);

@@ -14,8 +14,8 @@ describeStatechart(storageMachine, {
     { type: 'nodes.changed', nodes: [a] },
     { type: 'nodes.changed', nodes: [a, b] },
   ],
-  answers: { probeStorage: () => ['there', 'unseen'] },
-  shape: ({ nodes, turn, asked }: { nodes: readonly unknown[]; turn: number; asked: string }) => [nodes.length, turn % 2, asked],
+  answers: { probeStorage: () => ['available', 'unreachable'] },
+  shape: ({ nodes, turn, probed }: { nodes: readonly unknown[]; turn: number; probed: string }) => [nodes.length, turn % 2, probed],
   silent: {
     'storage.probing.asking after storageProbeMs (2)': 'the container that was asked has been given up, which says nothing of the storage',
   },
@@ -38,8 +38,8 @@ describeStatechart(storageMachine, {
       () =>
       ({ answered, from, move, told, taken }) => {
         const isLate = move?.kind === 'wait' && taken.some((name) => name.includes('asking'));
-        const { nodes, asked } = from.context as { nodes: readonly ReachableNode[]; asked: string };
-        const isUnseen = isLate ? !nodes.some(({ taskId }) => taskId === asked) : move?.kind === 'answer' && move.output === 'unseen';
+        const { nodes, probed } = from.context as { nodes: readonly ReachableNode[]; probed: string };
+        const isUnseen = isLate ? !nodes.some(({ taskId }) => taskId === probed) : move?.kind === 'answer' && move.output === 'unreachable';
         if ((answered === null && !isLate) || isUnseen) return assert.deepEqual(told, []);
         const [first] = told;
         assert.equal(first?.['available'], answered?.state === 'done');

@@ -18,8 +18,8 @@ const machines = Object.fromEntries((await allMachines()).map(({ file, machine }
 const goesOn = [
   'subscription',
   'followReports',
-  'watchCharge',
-  'guardRoute',
+  'watchLease',
+  'fenceLostLeader',
   'load',
   'watchPressure',
   'certificates',
@@ -38,7 +38,7 @@ const goesOn = [
 const waitsForEver = {
   evacuation: 'each of its states has a deadline',
   awaitWork: 'it ends at the next due time, which may be a year away',
-  takeCharge: 'the lease of the daemon in charge ends only when that daemon does',
+  acquireLease: 'the lease of the daemon in charge ends only when that daemon does',
 };
 
 /** The source of a statechart's file and of its parts. They start with its name, unless it has its folder to itself. */

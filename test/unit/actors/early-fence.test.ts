@@ -9,12 +9,12 @@ const nodes = ['a', 'b', 'c'].map((taskId, k) => ({ taskId, address: `10.0.0.${k
 /** The route leads to `a`, which is unresponsive, and the others follow `b`. */
 async function standBy(holder: string | null) {
   const state = { epoch: 1, holder, revision: '1' };
-  const read = async () => ({ route: { epoch: state.epoch, container: 'a' }, intents: nodes, orders: { isPaused: false } });
+  const read = async () => ({ route: { epoch: state.epoch, container: 'a' }, intents: nodes, commands: { isPaused: false } });
   const etcd = {
     statuses: async (asked: typeof nodes) =>
       asked.flatMap(({ taskId }) => (taskId === 'a' ? [] : { taskId, memberId: taskId, leaderId: 'b', raftTerm: '2', isLearner: false })),
-    readRight: async () => ({ ...state }),
-    giveRight: async (_: unknown, next: string | null) => Object.assign(state, { holder: next, revision: '2' }).revision,
+    readLease: async () => ({ ...state }),
+    grantLease: async (_: unknown, next: string | null) => Object.assign(state, { holder: next, revision: '2' }).revision,
   };
   const ports = { store: { peek: read, load: read }, etcd, shell: { startJupyter: async () => undefined } } as unknown as Ports;
   const controller = new AbortController();
@@ -26,7 +26,7 @@ async function standBy(holder: string | null) {
   );
   const takeOver = async (): Promise<boolean> => {
     await fence.ports.store.load();
-    await fence.ports.etcd.readRight(nodes);
+    await fence.ports.etcd.readLease(nodes);
     return fence.awaitExpiry({ taskId: 'a', address: 'a' });
   };
   return { state, fence, takeOver };

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import {
   defineAddLearnerActor,
   defineGrantLeaseActor,
-  defineHandOverActor,
+  defineTransferLeadershipActor,
   defineReadStatusesActor,
 } from '../../../src/actors/etcd.actors.ts';
 import { defineRebuildActor, defineRecoverActor } from '../../../src/actors/etcd-recovery.actors.ts';
@@ -36,29 +36,29 @@ test('an actor that is stopped while it reads makes no change afterwards', async
   const { port, calls } = recordingPort<EtcdCluster>({
     members: () => Promise.resolve([voter('a', 1), voter('b', 2)]),
     statuses: () => Promise.resolve([status('b', 'm-a')]),
-    readRight: () => Promise.resolve({ holder: 'a', revision: '7' }),
+    readLease: () => Promise.resolve({ holder: 'a', revision: '7' }),
   });
   follow(defineAddLearnerActor(port), { endpoints, peerUrl }).stop();
-  follow(defineHandOverActor(port), { leader, avoid: [] }).stop();
+  follow(defineTransferLeadershipActor(port), { leader, avoid: [] }).stop();
   follow(defineGrantLeaseActor(port, new EtcdOrigin()), { leader, holder: 'b' }).stop();
   await new Promise((resolve) => setImmediate(resolve));
-  assert.deepEqual(calls.map(([name]) => name).toSorted(), ['members', 'members', 'readRight', 'statuses']);
+  assert.deepEqual(calls.map(([name]) => name).toSorted(), ['members', 'members', 'readLease', 'statuses']);
 });
 
 test('the serving lease is written only if its holder differs, and against the revision that was read', async () => {
-  const { port, calls } = recordingPort<EtcdCluster>({ readRight: () => Promise.resolve({ holder: 'a', revision: '7' }) });
+  const { port, calls } = recordingPort<EtcdCluster>({ readLease: () => Promise.resolve({ holder: 'a', revision: '7' }) });
   await ask(defineGrantLeaseActor(port, new EtcdOrigin()), { leader, holder: 'a' });
-  assert.deepEqual(calls, [['readRight', [leader]]]);
+  assert.deepEqual(calls, [['readLease', [leader]]]);
   await ask(defineGrantLeaseActor(port, new EtcdOrigin()), { leader, holder: null });
-  assert.deepEqual(calls.at(-1), ['giveRight', [leader], null, '7']);
+  assert.deepEqual(calls.at(-1), ['grantLease', [leader], null, '7']);
 });
 
 test("the serving lease is written without a read after this daemon's own write, and read again after a conflict", async () => {
   let right: ServingLease = { holder: null, revision: '7' };
   let isLost = false;
   const { port, calls } = recordingPort<EtcdCluster>({
-    readRight: () => Promise.resolve(right),
-    giveRight: (_, holder, revision) => {
+    readLease: () => Promise.resolve(right),
+    grantLease: (_, holder, revision) => {
       if (revision !== right.revision) return Promise.reject(new RegentError('REGENT_ETCD_NOT_YET', 'given meanwhile'));
       right = { holder, revision: String(Number(revision) + 1) };
       return isLost ? Promise.reject(new RegentError('REGENT_ETCD_UNREACHABLE', 'no answer')) : Promise.resolve(right.revision);
@@ -70,15 +70,15 @@ test("the serving lease is written without a read after this daemon's own write,
     await ask(actor, { leader, holder }).catch(() => undefined);
     return calls.slice(before).map(([name]) => name);
   };
-  assert.deepEqual(await give('a'), ['readRight', 'giveRight']);
-  assert.deepEqual(await give('b'), ['giveRight']);
+  assert.deepEqual(await give('a'), ['readLease', 'grantLease']);
+  assert.deepEqual(await give('b'), ['grantLease']);
   right = { holder: 'c', revision: '40' };
-  assert.deepEqual(await give('a'), ['giveRight', 'readRight', 'giveRight']);
+  assert.deepEqual(await give('a'), ['grantLease', 'readLease', 'grantLease']);
   isLost = true;
-  assert.deepEqual(await give('b'), ['giveRight']);
+  assert.deepEqual(await give('b'), ['grantLease']);
   isLost = false;
   // The outcome of that write is unknown. Writing again changes the revision, so a delayed write can no longer apply.
-  assert.deepEqual(await give('b'), ['readRight', 'giveRight']);
+  assert.deepEqual(await give('b'), ['readLease', 'grantLease']);
   assert.equal(right.holder, 'b');
   assert.equal(await ask(actor, { leader, holder: 'b' }), null, 'the first read found no holder');
 });
@@ -110,7 +110,7 @@ test('the leadership is transferred only to a responsive voter that follows the 
     // b does not respond, and c follows no leader.
     statuses: () => Promise.resolve([status('c', '0'), status('d', 'm-a')]),
   });
-  await ask(defineHandOverActor(port), { leader, avoid: [] });
+  await ask(defineTransferLeadershipActor(port), { leader, avoid: [] });
   const asked = calls.find(([name]) => name === 'statuses')?.[1] as readonly { taskId: string }[];
   assert.deepEqual(
     asked.map(({ taskId }) => taskId),
@@ -124,7 +124,7 @@ test('the transfer fails with an error if no other voter responds', async () => 
     members: () => Promise.resolve([voter('a', 1), voter('b', 2)]),
     statuses: () => Promise.resolve([]),
   });
-  await assert.rejects(ask(defineHandOverActor(port), { leader, avoid: [] }), /no voting member other than a responds/);
+  await assert.rejects(ask(defineTransferLeadershipActor(port), { leader, avoid: [] }), /no voting member other than a responds/);
   assert.ok(!calls.some(([name]) => name === 'moveLeader'));
 });
 
@@ -140,7 +140,7 @@ test('a poll returns as soon as a majority reports a new leader, and not before'
   });
   const leads = (taskId: string, raftTerm: string) => ({ taskId, memberId: `m-${taskId}`, raftTerm });
   const poll = (leader: Leader | null, latest = leader): Promise<unknown> =>
-    ask(defineReadStatusesActor(port, never), { endpoints, timeoutMs: 1, voters: 3, leader, latest, known: [], looks: 1, pauseMs: 1 });
+    ask(defineReadStatusesActor(port, never), { endpoints, timeoutMs: 1, voters: 3, leader, latest, known: [], maxPolls: 1, pauseMs: 1 });
   await poll(null);
   await poll(leads('b', '1'));
   await poll(leads('a', '2'));
@@ -158,7 +158,7 @@ test('polls repeat, with a delay, until a status changes or the limit is reached
   const poll = (...next: (readonly MemberStatus[])[]): Promise<unknown> => {
     answers.splice(0, answers.length, ...next);
     pauses.length = 0;
-    const question = { endpoints, timeoutMs: 1, voters: 3, leader: null, latest: null, known: quiet, looks: 3, pauseMs: 7 };
+    const question = { endpoints, timeoutMs: 1, voters: 3, leader: null, latest: null, known: quiet, maxPolls: 3, pauseMs: 7 };
     return ask(defineReadStatusesActor(port, pause), question);
   };
   const written = quiet.map((each) => ({ ...each, raftIndex: '9' }));
@@ -178,7 +178,7 @@ test('a stable cluster is polled through the leader and a rotating follower, and
   });
   const poll = async (known: readonly MemberStatus[], pause = (): Promise<void> => Promise.resolve()): Promise<readonly string[]> => {
     const before = calls.length;
-    const question = { endpoints: all, timeoutMs: 1, voters: 3, leader: null, latest: null, known, looks: 4, pauseMs: 1 };
+    const question = { endpoints: all, timeoutMs: 1, voters: 3, leader: null, latest: null, known, maxPolls: 4, pauseMs: 1 };
     await ask(defineReadStatusesActor(port, pause), question);
     return calls.slice(before).map(([, asked]) => (asked as typeof all).map(({ taskId }) => taskId).join(''));
   };
@@ -223,7 +223,7 @@ test('a new cluster is forced from the most up-to-date member, and only if the m
     return [kind, ...shell.calls.filter(([method]) => method === 'rebuildEtcd')];
   };
   const noLeader = (): Promise<unknown> => Promise.reject(new Error('no leader'));
-  assert.deepEqual(await rebuilt(noLeader, ['a', 'b']), ['alone', ['rebuildEtcd', left[1]]]);
+  assert.deepEqual(await rebuilt(noLeader, ['a', 'b']), ['forced', ['rebuildEtcd', left[1]]]);
   assert.deepEqual(await rebuilt(noLeader, ['a', 'b', 'c']), ['unchanged']);
   assert.deepEqual(await rebuilt(() => Promise.resolve(all), ['a', 'b']), ['unchanged']);
 });
@@ -289,11 +289,11 @@ test('a voter that restarted without a quorum is a survivor, and a recovered mem
   const restarted = portWith(true, ['a', 'b', 'c']);
   const rebuilt = (policy: 'ask' | 'accept-loss', mayLive: readonly string[]) =>
     ask(defineRebuildActor(restarted, shell), { endpoints: [node], policy, mayLive });
-  assert.partialDeepStrictEqual(await rebuilt('accept-loss', ['a']), { kind: 'alone', taskId: 'a' });
+  assert.partialDeepStrictEqual(await rebuilt('accept-loss', ['a']), { kind: 'forced', taskId: 'a' });
   assert.partialDeepStrictEqual(await rebuilt('accept-loss', ['a', 'b']), { kind: 'unchanged' });
   assert.partialDeepStrictEqual(await rebuilt('ask', ['a']), { kind: 'unconfirmed' });
   for (const taskId of [null, 'a'])
-    assert.partialDeepStrictEqual(await ask(defineRecoverActor(restarted, shell), { endpoints: [node], taskId }), { kind: 'alone' });
+    assert.partialDeepStrictEqual(await ask(defineRecoverActor(restarted, shell), { endpoints: [node], taskId }), { kind: 'forced' });
   await assert.rejects(ask(defineRecoverActor(portWith(false, ['a']), shell), { endpoints: [node], taskId: null }), /no voting member/);
 });
 

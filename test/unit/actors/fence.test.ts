@@ -30,19 +30,19 @@ function fencedPorts(holdsLease: () => boolean) {
     ...fenced({
       store,
       scheduler,
-      etcd: port<EtcdCluster>('statuses', 'members', 'addLearner', 'promote', 'remove', 'moveLeader', 'callElection', 'giveRight'),
+      etcd: port<EtcdCluster>('statuses', 'members', 'addLearner', 'promote', 'remove', 'moveLeader', 'callElection', 'grantLease'),
       shell: port<NodeShell>(
         'provision',
         'startEtcd',
         'rebuildEtcd',
         'writeHosts',
         'startJupyter',
-        'tend',
+        'checkHealth',
         'sendRoster',
         'saveKernels',
         'endKernels',
         'stopJupyter',
-        'lookAtJupyter',
+        'probeJupyter',
         'probeStorage',
       ),
     }),
@@ -64,7 +64,7 @@ const effects: readonly (readonly [name: string, act: (ports: ReturnType<typeof 
       return etcd.callElection({ ...node, memberId: '2', leaderId: '1', raftTerm: '2', isLearner: false }, ended);
     },
   ],
-  ['giveRight', ({ etcd }) => etcd.giveRight([], 't', '1')],
+  ['grantLease', ({ etcd }) => etcd.grantLease([], 't', '1')],
   ['provision', ({ shell }) => shell.provision(node, { expectedFingerprint: null, keepsJupyter: true }, signal)],
   [
     'startEtcd',
@@ -91,7 +91,7 @@ const effects: readonly (readonly [name: string, act: (ports: ReturnType<typeof 
   ['sendRoster', ({ shell }) => shell.sendRoster(node, { version: [1, 1], placement: 'leader', hosts: [] }, signal)],
   ['saveKernels', ({ shell }) => shell.saveKernels(node, { withinMs: 1, extraMs: 0 }, signal)],
   ['endKernels', ({ shell }) => shell.endKernels(node, signal)],
-  ['tend', ({ shell }) => shell.tend(node, { mayServe: false }, signal)],
+  ['checkHealth', ({ shell }) => shell.checkHealth(node, { mayServe: false }, signal)],
 ];
 
 for (const [name, act] of effects) {
@@ -136,9 +136,9 @@ test('a daemon that is deposed after subscribing sends no call to Mesos, and is 
 
 test('reads are not fenced', async () => {
   const { etcd, shell, calls } = fencedPorts(() => false);
-  await Promise.all([etcd.statuses([], 1), etcd.members([]), shell.lookAtJupyter(node, signal), shell.probeStorage(node, signal)]);
+  await Promise.all([etcd.statuses([], 1), etcd.members([]), shell.probeJupyter(node, signal), shell.probeStorage(node, signal)]);
   assert.deepEqual(
     calls.map(([name]) => name),
-    ['statuses', 'members', 'lookAtJupyter', 'probeStorage'],
+    ['statuses', 'members', 'probeJupyter', 'probeStorage'],
   );
 });

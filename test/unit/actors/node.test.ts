@@ -76,8 +76,8 @@ test('cleaning up a lost container discards its connections and its intent', asy
 test('an unreachable container says nothing about the storage, but a failed probe does', async () => {
   const probe = (error: Error): Promise<unknown> =>
     ask(defineProbeStorageActor(recordingPort<NodeShell>({ probeStorage: () => Promise.reject(error) }).port), { node: nodes[0] });
-  assert.equal(await ask(defineProbeStorageActor(recordingPort<NodeShell>().port), { node: nodes[0] }), 'there');
-  assert.equal(await probe(new RegentError('REGENT_NODE_UNREACHABLE', 'no connection')), 'unseen');
+  assert.equal(await ask(defineProbeStorageActor(recordingPort<NodeShell>().port), { node: nodes[0] }), 'available');
+  assert.equal(await probe(new RegentError('REGENT_NODE_UNREACHABLE', 'no connection')), 'unreachable');
   await assert.rejects(probe(new RegentError('REGENT_NODE_FAILED', 'Transport endpoint is not connected')), /Transport endpoint/);
 });
 
@@ -130,18 +130,18 @@ test('provisioning passes the expected host key to the shell, and returns the pi
 test('a Jupyter in an unreachable container counts as neither stopped nor running', async () => {
   const failing = (code: `REGENT_${string}`): NodeShell =>
     recordingPort<NodeShell>({ stopJupyter: () => Promise.reject(new RegentError(code, 'no')) }).port;
-  assert.equal(await ask(defineStopJupyterActor(failing('REGENT_NODE_UNREACHABLE')), { node: nodes[0] }), 'unseen');
+  assert.equal(await ask(defineStopJupyterActor(failing('REGENT_NODE_UNREACHABLE')), { node: nodes[0] }), 'unreachable');
   await assert.rejects(ask(defineStopJupyterActor(failing('REGENT_NODE_FAILED')), { node: nodes[0] }), { code: 'REGENT_NODE_FAILED' });
 });
 
 test('Jupyter is started, stopped and probed in the given container', async () => {
-  const { port, calls } = recordingPort<NodeShell>({ lookAtJupyter: () => Promise.resolve('silent') });
+  const { port, calls } = recordingPort<NodeShell>({ probeJupyter: () => Promise.resolve('unresponsive') });
   await ask(defineStartJupyterActor(port, new RosterVersions(recordingPort<ClusterStore>().port)), { node: nodes[1], roster: null });
   await ask(defineStopJupyterActor(port), { node: nodes[1] });
-  assert.equal(await ask(defineProbeJupyterActor(port), { node: nodes[2] }), 'silent');
+  assert.equal(await ask(defineProbeJupyterActor(port), { node: nodes[2] }), 'unresponsive');
   assert.deepEqual(calls, [
     ['startJupyter', nodes[1], undefined],
     ['stopJupyter', nodes[1]],
-    ['lookAtJupyter', nodes[2]],
+    ['probeJupyter', nodes[2]],
   ]);
 });

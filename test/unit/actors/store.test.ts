@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import {
   defineDaemonLeaseActors,
   defineCloseRouteActor,
-  defineGatewaysFollowActor,
+  defineAwaitGatewaysActor,
   defineOpenRouteActor,
   defineSaveFrameworkIdActor,
 } from '../../../src/actors/store.actors.ts';
@@ -41,11 +41,11 @@ test('a write that the store rejects fails the actor', async () => {
 
 test('the actor waits until the store reports that the gateways have confirmed the epoch', async () => {
   let followed: (reports: readonly never[]) => void = () => undefined;
-  const { port, calls } = recordingPort<ClusterStore>({ gatewaysFollowed: () => new Promise((resolve) => (followed = resolve)) });
+  const { port, calls } = recordingPort<ClusterStore>({ awaitGateways: () => new Promise((resolve) => (followed = resolve)) });
   let isDone = false;
-  const asked = ask(defineGatewaysFollowActor(port), { epoch: 8 }).then(() => (isDone = true));
+  const asked = ask(defineAwaitGatewaysActor(port), { epoch: 8 }).then(() => (isDone = true));
   await new Promise((resolve) => setImmediate(resolve));
-  assert.deepEqual(calls, [['gatewaysFollowed', 8]]);
+  assert.deepEqual(calls, [['awaitGateways', 8]]);
   assert.ok(!isDone);
   followed([]);
   await asked;
@@ -54,19 +54,19 @@ test('the actor waits until the store reports that the gateways have confirmed t
 test('a daemon is notified that it is deposed, even if that happened before it began to watch', async () => {
   let depose: (why: string) => void = () => undefined;
   const { port } = recordingPort<ClusterStore>({
-    takeCharge: ({ onDeposed }: { onDeposed: (why: string) => void }) => {
+    acquireLease: ({ onDeposed }: { onDeposed: (why: string) => void }) => {
       depose = onDeposed;
       return Promise.resolve();
     },
   });
-  const { takeCharge, watchCharge } = defineDaemonLeaseActors(port);
-  await ask(takeCharge, {});
-  const early = follow(watchCharge, {});
+  const { acquireLease, watchLease } = defineDaemonLeaseActors(port);
+  await ask(acquireLease, {});
+  const early = follow(watchLease, {});
   assert.deepEqual(early.sent, []);
   depose('the lease expired');
   assert.deepEqual(early.sent, [{ type: 'daemon.deposed', why: 'the lease expired' }]);
   early.stop();
-  const late = follow(watchCharge, {});
+  const late = follow(watchLease, {});
   assert.deepEqual(late.sent, [{ type: 'daemon.deposed', why: 'the lease expired' }]);
   late.stop();
   depose('again');

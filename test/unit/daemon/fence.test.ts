@@ -25,7 +25,9 @@ async function daemonPorts(t: TestContext) {
   }).listen(0, '127.0.0.1');
   t.after(() => datastore.close().closeAllConnections());
   await once(datastore, 'listening');
-  const shell = Object.fromEntries(['tend', 'reinstall', 'applyToken'].map((name) => [name, () => Promise.resolve(calls.push(name))]));
+  const shell = Object.fromEntries(
+    ['checkHealth', 'reinstall', 'applyToken'].map((name) => [name, () => Promise.resolve(calls.push(name))]),
+  );
   const adapters = { store: { holdsLease: () => lease.isHeld }, shell, etcd: {} } as unknown as Adapters;
   return { lease, calls, ...featurePorts(adapters, [`http://127.0.0.1:${(datastore.address() as AddressInfo).port}`]) };
 }
@@ -41,7 +43,7 @@ test('a key rotation installs no further step after the lease is lost', async (t
     withinMs: 1,
   });
   await assert.rejects(rotation, /lease may have expired/);
-  assert.deepEqual(calls, ['tend']);
+  assert.deepEqual(calls, ['checkHealth']);
 });
 
 test('egress files and tokens are installed only with the lease', async (t) => {

@@ -27,7 +27,7 @@ function start({ stored = [] as unknown[], notebookDir = undefined as string | u
   let ledger = new Ledger({ head: 0, renames: [] }, stored.map(parseJob));
   let nowMs = startMs;
   const deleted: (string | null)[] = [];
-  const orders: unknown[] = [];
+  const commands: unknown[] = [];
 
   function step(requests: JobRequest[], ends: Record<number, 'succeeded' | 'failed' | 'cancelled'> = {}): Ledger {
     const reports = ledger.runsThatAre('running').map(({ run }): [string, RunReport] => {
@@ -43,12 +43,12 @@ function start({ stored = [] as unknown[], notebookDir = undefined as string | u
     return ledger;
   }
   const scheduler = { ledger: async () => ledger, submit: async (request: JobRequest) => step([request]) } as unknown as Scheduler;
-  const ask = async (_: unknown, call: Record<string, unknown>) => orders.push(call['order']) && checked;
+  const ask = async (_: unknown, call: Record<string, unknown>) => commands.push(call['order']) && checked;
   const actions = createJobActions(scheduler, ask, () => [writer], { timezone: 'UTC', notebookDir, url: 'https://example.com/team/' });
   return {
     actions,
     deleted,
-    orders,
+    commands,
     add: (input = {}) => actions.add({ notebook: 'job.ipynb', schedule: '* * * * *', timezone: 'UTC', ...input }),
     at: (atMinute: number, ends: Parameters<typeof step>[1] = {}) => {
       nowMs = startMs + atMinute * minute;
@@ -217,7 +217,7 @@ test('the jobs of 0.5.0 keep their times, history and results, before and after 
 
 test('a job of 0.5.0 follows its rules until it is edited, with a warning where they differ', async () => {
   const stored = { ...fixture('cluster-0.5.0/jobs.json')[0], schedule: '0 6 */1 * 1', nextMs: startMs + 360 * minute, runs: [] };
-  const { actions, at, orders } = start({ stored: [stored], checked: { parameters: [], differences: ['"send" differs'] } });
+  const { actions, at, commands } = start({ stored: [stored], checked: { parameters: [], differences: ['"send" differs'] } });
   const named = { job: 'report' };
   at(360);
   await actions.pause(named);
@@ -229,7 +229,7 @@ test('a job of 0.5.0 follows its rules until it is edited, with a warning where 
   const edited = await actions.edit(named);
   assert.deepEqual([daysOf(edited), edited.warnings.length, edited.job.warnings], [['01-05', '01-12', '01-19'], 2, []]);
   assert.deepEqual((await actions.check(named)).warnings, []);
-  assert.partialDeepStrictEqual(orders, [{ rulesVersion: undefined }, { rulesVersion: 2 }, { rulesVersion: 2 }]);
+  assert.partialDeepStrictEqual(commands, [{ rulesVersion: undefined }, { rulesVersion: 2 }, { rulesVersion: 2 }]);
 });
 
 test('a job with parameters gets a warning while the containers are those of 0.5.0', async () => {

@@ -55,8 +55,8 @@ function snapshotOf(
       size: 3,
       frameworkId: 'fw',
       shortage: '',
-      troubles: {},
-      orders: defaultCommands,
+      launchFailures: {},
+      commands: defaultCommands,
       heldOffers: [],
       healthy: ['c-s0-g1-i1', 'c-s1-g1-i1'],
       names: ['c-s0-g1-i1', 'c-s1-g1-i1', null],
@@ -65,7 +65,7 @@ function snapshotOf(
         { id: '1', name: 'c-s0-g1-i1', peerUrls: [], isLearner: false },
         { id: '9', name: '', peerUrls: ['https://10.0.0.2:2380'], isLearner: true },
       ],
-      exposed: { epoch: 4, container: 'c-s0-g1-i1' },
+      route: { epoch: 4, container: 'c-s0-g1-i1' },
       reports: { 0: report(0, 'member'), 1: report(1, 'joining'), 2: report(2, 'provisioning') },
       ...change,
     },
@@ -171,7 +171,7 @@ test('a cluster is healthy only if its members, leader, hostnames, route, storag
   );
   assert.equal(isHealthyWith('session', 'subscribing'), false, 'no master can be reached');
   assert.equal(isHealthyWith('naming', 'auditing'), true, 'an audit of the hostnames is routine');
-  assert.equal(facts(snapshotOf({ reports, healthy, exposed: { epoch: 4, container: 'c-s1-g1-i1' } })).whole, false);
+  assert.equal(facts(snapshotOf({ reports, healthy, route: { epoch: 4, container: 'c-s1-g1-i1' } })).whole, false);
   assert.equal(facts(snapshotOf({ reports, healthy, size: 4 })).whole, false);
   const before = facts(snapshotOf({}, {}, 'takingCharge'));
   assert.deepEqual([before.whole, before.state, before.storage, before.daemons[0]?.leads], [false, 'takingCharge', 'unknown', false]);

@@ -52,7 +52,7 @@ test('every external event of a statechart has a schema, except those that tear 
 
 test('the inspector refuses cluster.tearDown and any event that lacks a required field', () => {
   const { feed, redactor } = watch(realClock);
-  const cluster = createActor(clusterMachine.provide({ actors: { guardRoute: fromCallback(() => {}) } }), {
+  const cluster = createActor(clusterMachine.provide({ actors: { fenceLostLeader: fromCallback(() => {}) } }), {
     input: { name: 'a', size: 3, need: { cpusMillis: 1, memMillis: 1 }, image: 'node', onQuorumLoss: 'auto' },
   });
   cluster.subscribe({ error: () => {} });

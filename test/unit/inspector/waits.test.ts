@@ -15,7 +15,7 @@ test("each wait is listed with its reason and the operator's next step, the Meso
     getMeta: () => ({}),
     context: { size: 3 },
     children: {
-      failover: part({ 'failover.failing.everywhere': words('a pause') }, { failure: { words: 'no module' } }),
+      failover: part({ 'failover.failing.everywhere': words('a pause') }, { failure: { reason: 'no module' } }),
       'container-0': part({ 'container.launching': words('Mesos') }, { why: '' }),
       'container-1': part({ 'container.launching': words('Mesos') }, { why: '' }),
       membership: part({ 'membership.waiting': words('etcd') }, { step: { kind: 'wait', why: 'authentication is on' } }),

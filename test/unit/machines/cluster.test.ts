@@ -72,8 +72,8 @@ test('a leadership transfer swaps two hostnames and moves Jupyter, stopping the 
   world.moveLeader(before[1] ?? '');
   await world.until('Jupyter follows', () => world.isWhole());
   assert.deepEqual(world.names, [before[1], before[0], before[2]]);
-  const steps = world.trace.filter((name) => ['closeRoute', 'gatewaysFollow', 'stopJupyter', 'startJupyter', 'openRoute'].includes(name));
-  assert.deepEqual(steps, ['closeRoute', 'gatewaysFollow', 'stopJupyter', 'startJupyter', 'openRoute']);
+  const steps = world.trace.filter((name) => ['closeRoute', 'awaitGateways', 'stopJupyter', 'startJupyter', 'openRoute'].includes(name));
+  assert.deepEqual(steps, ['closeRoute', 'awaitGateways', 'stopJupyter', 'startJupyter', 'openRoute']);
   daemon.stop();
 });
 
@@ -177,7 +177,7 @@ test('a scale command that is deferred until etcd forms is superseded by a later
   daemon.send({ type: 'cluster.scale', size: 5 });
   await world.until('the later command is applied', () => world.members.length === 5 && world.live.length === 5);
   await world.pass(2 * limits.retryMs);
-  assert.equal(world.orders.size, 5);
+  assert.equal(world.commands.size, 5);
   daemon.stop();
 });
 
@@ -250,12 +250,12 @@ for (const slot of [
   'publishNames',
   'closeRoute',
   'openRoute',
-  'gatewaysFollow',
+  'awaitGateways',
   'startJupyter',
   'stopJupyter',
   'cleanUp',
   'loadCluster',
-  'takeCharge',
+  'acquireLease',
   'saveFrameworkId',
   'probeStorage',
   'readStatuses',

@@ -9,9 +9,9 @@ test('the fencing delay of a Jupyter that does not stop runs once, however often
   const run = new Run(failoverMachine, { route: { epoch: 8, container: null, last: { container: 'a', address: '10.0.0.1' } } });
   const lead = (taskId: string): void => {
     run.make({ kind: 'event', event: { type: 'leader.changed', leader: { taskId, address: `address of ${taskId}` } } });
-    run.make({ kind: 'answer', id: 'giveRight', output: null });
+    run.make({ kind: 'answer', id: 'grantLease', output: null });
   };
-  run.make({ kind: 'answer', id: 'gatewaysFollow', output: undefined });
+  run.make({ kind: 'answer', id: 'awaitGateways', output: undefined });
   lead('b');
   run.make({ kind: 'wait', eventType: 'xstate.after.stopJupyterMs.failover.ending.jupyter.running.stopping' });
   lead('c');

@@ -59,7 +59,7 @@ export class FakeWorld {
   names: NameTable;
   route: JupyterRoute = initialRoute;
   frameworkId: string | null = null;
-  orders = defaultCommands;
+  commands = defaultCommands;
   agents = ['agent1', 'agent2', 'agent3'];
   cpusMillis = 4000;
   /** Names of actor slots. Each entry makes one call of that slot fail. */
@@ -127,7 +127,7 @@ export class FakeWorld {
         nodeWatch: nodeWatchMachine.provide({
           actors: {
             followReports: fromCallback(() => undefined),
-            tend: slot('tend', ({ node, mayServe }): NodeCheckResult => {
+            checkHealth: slot('checkHealth', ({ node, mayServe }): NodeCheckResult => {
               if (world.silent.has(node.taskId)) throw new Error('etcd does not answer');
               if (!mayServe) living(node.taskId).jupyterRuns = false;
               return { cpuWaitMsPerS: null };
@@ -212,23 +212,23 @@ export class FakeWorld {
           'openRoute',
           ({ expected, target }) => (world.route = opening(expected, { container: target.taskId, address: target.address, port: 8888 })),
         ),
-        gatewaysFollow: slot('gatewaysFollow', (): void => undefined),
+        awaitGateways: slot('awaitGateways', (): void => undefined),
         awaitEarlyFence: fromPromise(() => Promise.resolve(false)),
-        giveRight: slot('giveRight', (): string | null => null),
+        grantLease: slot('grantLease', (): string | null => null),
         startJupyter: slot('startJupyter', ({ node }): void => {
           living(node.taskId).jupyterRuns = true;
         }),
-        lookAtJupyter: slot('lookAtJupyter', ({ node }): JupyterProbeResult =>
-          world.containers.get(node.taskId)?.jupyterRuns === true ? 'answers' : 'down',
+        probeJupyter: slot('probeJupyter', ({ node }): JupyterProbeResult =>
+          world.containers.get(node.taskId)?.jupyterRuns === true ? 'responsive' : 'down',
         ),
         stopJupyter: slot('stopJupyter', ({ node }): JupyterStopResult => {
           living(node.taskId).jupyterRuns = false;
-          return 'ended';
+          return 'stopped';
         }),
       },
     });
     const storage = storageMachine.provide({
-      actors: { probeStorage: slot('probeStorage', (): StorageProbeResult => 'there') },
+      actors: { probeStorage: slot('probeStorage', (): StorageProbeResult => 'available') },
     });
     const snapshots = snapshotsMachine.provide({
       actors: { listSnapshots: slot('listSnapshots', () => ({ kept: [] as readonly Snapshot[], ageMs: 0 as number | null })) },
@@ -246,17 +246,17 @@ export class FakeWorld {
           roster: rosterMachine.provide({ actors: { sendRoster: slot('sendRoster', (): void => undefined) } }),
           jobs: jobsMachine.provide({ actors: { loadLedger: fromPromise(() => new Promise<Ledger>(() => undefined)) } }),
           evacuation: evacuationMachine.provide({ actors: { listKernels: slot('listKernels', (): readonly Kernel[] => []) } }),
-          takeCharge: slot('takeCharge', (): void => undefined),
+          acquireLease: slot('acquireLease', (): void => undefined),
           load: loadMachine.provide({ actors: { watchPressure: fromCallback(() => undefined) } }),
-          guardRoute: fromCallback(() => undefined),
-          watchCharge: fromCallback(() => undefined),
+          fenceLostLeader: fromCallback(() => undefined),
+          watchLease: fromCallback(() => undefined),
           loadCluster: slot('loadCluster', (): StoredCluster => ({
             generation: String(++world.generation),
             frameworkId: world.frameworkId,
             intents: [...world.intents.values()],
             names: world.names,
             route: world.route,
-            orders: world.orders,
+            commands: world.commands,
           })),
           saveFrameworkId: slot('saveFrameworkId', ({ frameworkId }) => {
             world.frameworkId = frameworkId;
@@ -267,20 +267,20 @@ export class FakeWorld {
               names,
               table,
               nodes,
-            }): { readonly table: string; readonly written: readonly string[]; readonly refused: readonly string[] } => {
+            }): { readonly table: string; readonly written: readonly string[]; readonly publishErrors: readonly string[] } => {
               world.names = names;
               const written = nodes.filter(({ taskId }) => world.containers.get(taskId)?.alive === true).map(({ taskId }) => taskId);
               for (const taskId of written) living(taskId).hosts = table;
-              return { table, written, refused: [] };
+              return { table, written, publishErrors: [] };
             },
           ),
           tearDown: slot('tearDown', (): void => undefined),
-          handOver: slot('handOver', ({ avoid }): void => {
+          transferLeadership: slot('transferLeadership', ({ avoid }): void => {
             const successor = world.members.find(({ name, isLearner }) => !isLearner && name !== world.leader && !avoid.includes(name));
             if (successor !== undefined) world.moveLeader(successor.name);
           }),
-          saveOrders: slot('saveOrders', ({ orders }): void => {
-            world.orders = orders;
+          saveCommands: slot('saveCommands', ({ commands }): void => {
+            world.commands = commands;
           }),
         },
       }),

@@ -13,7 +13,7 @@ const node = { taskId: 'regent-s0-g1-i1', address: '10.60.0.1' };
  *
  * @param tend the health check; it resolves to the milliseconds per second that etcd waits for a CPU
  */
-function watched(tend: (mayServe: boolean) => Promise<number | null>) {
+function watched(checkHealth: (mayServe: boolean) => Promise<number | null>) {
   const clock = new VirtualClock();
   const received: AnyEventObject[] = [];
   const tended: boolean[] = [];
@@ -27,9 +27,9 @@ function watched(tend: (mayServe: boolean) => Promise<number | null>) {
             follows += 1;
             report = sendBack;
           }),
-          tend: fromPromise<NodeCheckResult, { node: typeof node; mayServe: boolean }>(async ({ input }) => {
+          checkHealth: fromPromise<NodeCheckResult, { node: typeof node; mayServe: boolean }>(async ({ input }) => {
             tended.push(input.mayServe);
-            return { cpuWaitMsPerS: await tend(input.mayServe) };
+            return { cpuWaitMsPerS: await checkHealth(input.mayServe) };
           }),
         },
       }),
@@ -87,15 +87,15 @@ test('a health check that began while Jupyter was forbidden is cancelled when it
   assert.ok(child()?.getSnapshot().matches({ care: 'tending' }));
   child()?.send({ type: 'jupyter.allowed' });
   assert.ok(child()?.getSnapshot().matches({ care: 'pausing' }));
-  assert.equal(child()?.getSnapshot().children['tend'], undefined);
+  assert.equal(child()?.getSnapshot().children['checkHealth'], undefined);
 });
 
-for (const [how, tend] of [
+for (const [how, checkHealth] of [
   ['refuses logins', () => Promise.reject(new Error('sshd does not answer'))],
   ['does not answer', () => new Promise<null>(() => undefined)],
 ] as const) {
   test(`a container that ${how} is reported after ${limits.healthCheckFailures} failed checks, not before`, async () => {
-    const { received, tended, pass } = watched(tend);
+    const { received, tended, pass } = watched(checkHealth);
     while (tended.length < limits.healthCheckFailures) {
       assert.deepEqual(received, []);
       await pass(1_000);

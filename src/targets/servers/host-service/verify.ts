@@ -48,7 +48,7 @@ export function verifyDeployment(placement: Placement): Promise<Verification> {
       {
         authority: await openAuthority(deployment.name, store),
         etcd: opened.adopt(createEtcdCluster(await openEtcdAuthority(deployment.name, store)), (etcd) => etcd.close()),
-        size: (await store.load()).orders.size ?? settings.nodes,
+        size: (await store.load()).commands.size ?? settings.nodes,
         token: await gatewayTokenOf(settings, infraEtcdFrom(settings.infraEtcd, settings), await readToken(store)),
         lostAgents: lost.map(({ name }) => name),
       },

@@ -74,14 +74,14 @@ function move(): readonly string[] {
     [],
     [
       event('leader.changed', { leader: { taskId: 'b', address: '10.0.0.2' } }),
-      answer('closeExposure', closed),
-      answer('gatewaysDrain'),
-      answer('gatewaysFollow'),
-      answer('stopJupyter', 'ended'),
-      answer('giveRight', null),
+      answer('closeRoute', closed),
+      answer('awaitDrain'),
+      answer('awaitGateways'),
+      answer('stopJupyter', 'stopped'),
+      answer('grantLease', null),
       answer('startJupyter'),
-      answer('openExposure', next),
-      answer('lookAtJupyter', 'answers'),
+      answer('openRoute', next),
+      answer('probeJupyter', 'responsive'),
     ],
   );
 }

@@ -12,7 +12,7 @@ test('the health check repairs files, and stops or loads a Jupyter that may not 
     [false, 'cold', 'warm', 'repair, check-services down'],
   ] as const) {
     const { pool, credentials, calls } = scriptedPool({ 'ask look': [mode], 'ask end': ['ended'] });
-    await healthCommands(pool, credentials, { standby }).tend(node, { mayServe }, signal);
+    await healthCommands(pool, credentials, { standby }).checkHealth(node, { mayServe }, signal);
     assert.equal(calls.join(', '), expected);
   }
 });

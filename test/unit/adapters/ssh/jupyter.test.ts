@@ -57,26 +57,26 @@ test('a Jupyter that is still loading has no mode, but a failure or a cancellati
 
 test('a probe distinguishes a Jupyter that answers from one that is down or unresponsive', async () => {
   for (const [status, mode, service, expected] of [
-    [200, 'serving', 'run:', 'answers'],
+    [200, 'serving', 'run:', 'responsive'],
     [null, 'warm', 'run:', 'down'],
     [null, null, 'down: 3s', 'down'],
-    [500, 'serving', 'run:', 'silent'],
+    [500, 'serving', 'run:', 'unresponsive'],
   ] as const)
-    assert.equal(await jupyter({ 'ask look': [mode], 'jupyter-service status': [service] }, status).lookAtJupyter(node, signal), expected);
+    assert.equal(await jupyter({ 'ask look': [mode], 'jupyter-service status': [service] }, status).probeJupyter(node, signal), expected);
 });
 
 test('a failed start is explained by the storage first, and otherwise by the log', async () => {
-  const explain = (answers: Parameters<typeof scriptedPool>[0]) => jupyter(answers).explainJupyter(node, signal);
+  const explain = (answers: Parameters<typeof scriptedPool>[0]) => jupyter(answers).diagnoseJupyter(node, signal);
   for (const [stderr, words] of [
     ['read-only\n', 'read-only'],
     ['', 'it does not answer in time'],
   ] as const)
-    assert.deepEqual(await explain({ 'probe-storage timeout': [{ exitCode: 1, stderr }] }), { isStorage: true, words });
+    assert.deepEqual(await explain({ 'probe-storage timeout': [{ exitCode: 1, stderr }] }), { isStorage: true, reason });
   assert.deepEqual(await explain({ 'jupyter-log': [{ stdout: '{"exitCode":3}\nbye' }] }), {
     isStorage: false,
-    words: 'exited with status 3',
+    reason: 'exited with status 3',
   });
-  assert.deepEqual(await explain({ 'jupyter-log': [{ stdout: '\nbye' }] }), { isStorage: false, words: 'bye' });
+  assert.deepEqual(await explain({ 'jupyter-log': [{ stdout: '\nbye' }] }), { isStorage: false, reason: 'bye' });
 });
 
 test('a Jupyter that is loading is polled every 25 ms', async (t) => {

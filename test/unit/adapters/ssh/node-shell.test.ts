@@ -120,7 +120,7 @@ test('a daemon whose lease expires while it reads the keys installs no files', a
 
 test('a daemon whose lease expires between two steps neither starts nor stops Jupyter', async (t) => {
   t.mock.method(AbortSignal, 'timeout', () => signal);
-  for (const operation of ['start', 'tend']) {
+  for (const operation of ['start', 'checkHealth']) {
     let requests = 0;
     const { server, shell } = await container(t, 'serving', () => requests === 0);
     const { handle } = server;
@@ -128,7 +128,7 @@ test('a daemon whose lease expires between two steps neither starts nor stops Ju
       if (requests > 0 || command.startsWith('/')) requests += 1;
       handle(channel, command);
     };
-    const work = operation === 'start' ? shell.startJupyter(node, signal) : shell.tend(node, { mayServe: false }, signal);
+    const work = operation === 'start' ? shell.startJupyter(node, signal) : shell.checkHealth(node, { mayServe: false }, signal);
     await assert.rejects(work, { code: 'REGENT_DEPOSED' });
     assert.equal(requests, 1);
   }

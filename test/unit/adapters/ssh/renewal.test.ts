@@ -18,7 +18,7 @@ function renewing(t: TestContext, attempt: (cancel: () => void) => void, isCance
   const options: RenewalOptions = {
     authority: { renew: async (step) => void log.push(step) },
     shell: {
-      tend: async (_, { mayServe }) => {
+      checkHealth: async (_, { mayServe }) => {
         log.push(mayServe ? 'install' : 'install and stop Jupyter');
         attempt(() => controller.abort());
         return { cpuWaitMsPerS: null };
@@ -61,7 +61,7 @@ describe('key rotation', () => {
 
   /** Runs a rotation. Returns its steps and the updated containers in order, and its outcome. */
   async function renewed(
-    tend: (taskId: string) => void,
+    checkHealth: (taskId: string) => void,
     nodes: () => readonly Node[],
     withinMs = 1,
   ): Promise<{ readonly done: string[]; readonly end: unknown }> {
@@ -69,8 +69,8 @@ describe('key rotation', () => {
     const end = await renewKeys({
       authority: { renew: async (step: RenewalStep) => void done.push(step) },
       shell: {
-        tend: async ({ taskId }) => {
-          tend(taskId);
+        checkHealth: async ({ taskId }) => {
+          checkHealth(taskId);
           done.push(taskId);
           return { cpuWaitMsPerS: null };
         },

@@ -119,7 +119,7 @@ async function withStore(
     leaseTtlSeconds: ttlSeconds,
   });
   try {
-    await store.takeCharge({ signal: new AbortController().signal, onDeposed: () => undefined, mayRegain });
+    await store.acquireLease({ signal: new AbortController().signal, onDeposed: () => undefined, mayRegain });
     await use(store, etcd);
   } finally {
     await store.close();

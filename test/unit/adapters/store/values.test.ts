@@ -1,7 +1,7 @@
 /** A stored value is accepted only if every field is valid. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { isCorrupt, parseHolder, parseIntent, parseOrders, readValue } from '../../../../src/adapters/store/values.ts';
+import { isCorrupt, parseHolder, parseIntent, parseCommands, readValue } from '../../../../src/adapters/store/values.ts';
 import { rolloutPhases } from '../../../../src/domain/changes/rollout.ts';
 
 const spec = { image: 'node:1', cpusMillis: 0, memMillis: 512_000 };
@@ -22,7 +22,7 @@ const isBad = (name: string, value: unknown): boolean => isCorrupt({ key: `/rege
 
 /** A valid record of each key, and invalid values for its fields. */
 const records: Readonly<Record<string, readonly [valid: object, invalid: Readonly<Record<string, readonly unknown[]>>]>> = {
-  orders: [
+  commands: [
     { isPaused: true, drained: ['agent1'], size: 3, kernels: 'spread', kernelWaitsMs: { k: 60_000 }, egress: 'none' },
     {
       isPaused: ['yes', undefined],
@@ -67,7 +67,7 @@ for (const [name, [valid, invalid]] of Object.entries(records))
 
 test('records of earlier releases get defaults for the fields that they lack', () => {
   assert.deepEqual(parseIntent(bareIntent), { ...bareIntent, initialCluster: null });
-  assert.deepEqual(parseOrders({ isPaused: false, drained: [] }), { isPaused: false, drained: [], size: null });
+  assert.deepEqual(parseCommands({ isPaused: false, drained: [] }), { isPaused: false, drained: [], size: null });
 });
 
 test('names may have gaps but no duplicates, a framework id may be null, and other keys are not validated', () => {
@@ -96,7 +96,7 @@ test('an invalid value is quoted briefly, with the effect of deleting its key', 
     daemon: /becomes active/,
     names: /hostnames/,
     exposure: /route/,
-    orders: /drains/,
+    commands: /drains/,
     rollout: /settings/,
     'intents/t': /replaced/,
     'framework-id': /new framework/,

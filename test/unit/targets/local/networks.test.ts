@@ -34,7 +34,7 @@ test('apply and the status name the pool for as long as it hides a destination',
   const settings = { egress: ['10.60.3.4:5432', '10.0.0.0/8'] };
   const afterApply: DaemonContext['afterApply'] = new Set();
   const extensions: (() => object)[] = [];
-  const actor = { getSnapshot: () => ({ context: { orders: {} } }), subscribe: () => {} };
+  const actor = { getSnapshot: () => ({ context: { commands: {} } }), subscribe: () => {} };
   const daemon = { settings, actor, afterApply, extendStatus: (fields: () => object) => extensions.push(fields) };
   await hiddenDestinations(ownNetworks(await plan('none')))(daemon as unknown as DaemonContext);
   const [apply = assert.fail('no hook')] = afterApply;
