@@ -147,7 +147,7 @@ export function createClusterFacts({
       ...(isEtcdFull && isOperational && { isOnlyEtcdFull: true }),
       storage: snapshot.hasTag('storageAvailable') ? 'available' : snapshot.hasTag('storageUnavailable') ? 'unavailable' : 'unknown',
       masters: mastersOf(snapshot, masters),
-      daemons: [{ ...daemon, leads: snapshot.hasTag('serving') || snapshot.hasTag('paused') }],
+      daemons: [{ ...daemon, leads: snapshot.hasTag('managing') || snapshot.hasTag('paused') }],
       ...(gateways !== undefined && { gateways: gateways() }),
       waits: [
         ...new Set([snapshot, children.failover?.getSnapshot()].flatMap((part) => wordsIn(part).flatMap(({ waitsFor }) => waitsFor ?? []))),

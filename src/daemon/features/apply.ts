@@ -43,7 +43,7 @@ export const apply: Feature = (daemon) => {
   let isLoaded = false;
   onSnapshot(actor, (snapshot) => {
     if (log.level !== logLevel(snapshot.context)) log.level = logLevel(snapshot.context);
-    if (isLoaded || !snapshot.hasTag('serving')) return;
+    if (isLoaded || !snapshot.hasTag('managing')) return;
     isLoaded = true;
     const overridden = differences(configured, applied()).map(({ flag, to }) => `${flag} ${to}`);
     if (overridden.length > 0) emit(createEvent('settings.overridden', { settings: overridden }));
@@ -146,7 +146,7 @@ async function requireServing(actor: ClusterActor): Promise<void> {
   const isKnown = (snapshot: Snapshot): boolean => snapshot.hasTag('paused') || snapshot.context.leader !== null;
   await waitFor(actor, isKnown, { timeout: limits.adoptMs }).catch(() => undefined);
   if (actor.getSnapshot().hasTag('paused')) throw notNow('the cluster is paused', 'Run `./regent resume` first.');
-  if (!actor.getSnapshot().hasTag('serving')) throw notNow('the daemon is not managing the cluster');
+  if (!actor.getSnapshot().hasTag('managing')) throw notNow('the daemon is not managing the cluster');
 }
 
 async function command(actor: ClusterActor, event: ClusterEvent, isStored: (snapshot: Snapshot) => boolean): Promise<void> {

@@ -41,7 +41,7 @@ export function egress(
     let stored: readonly StoredNode[] = [];
     /** Returns the containers with their host keys. Reads the store when the containers change, and during a pause. */
     const readNodes = async (): Promise<readonly StoredNode[]> => {
-      const isCurrent = actor.getSnapshot().hasTag('serving') && keyOf(stored) === keyOf(nodes());
+      const isCurrent = actor.getSnapshot().hasTag('managing') && keyOf(stored) === keyOf(nodes());
       if (!isCurrent) stored = await storedNodes();
       return stored;
     };
@@ -103,7 +103,7 @@ export function egress(
 
     onSnapshot(actor, (snapshot) => {
       // In other states, the stored value of `apply` may not be loaded yet.
-      if (seen === entries().join(',') || !(snapshot.hasTag('serving') || snapshot.hasTag('paused'))) return;
+      if (seen === entries().join(',') || !(snapshot.hasTag('managing') || snapshot.hasTag('paused'))) return;
       if (seen !== undefined) emit(createEvent('egress.changed', { egress: entries() }));
       seen = entries().join(',');
       void check();

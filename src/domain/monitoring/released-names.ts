@@ -9,9 +9,88 @@ export type ShownChart = 'cluster' | 'container' | 'mesosSession';
 /** For each parent state's path, the released keys of those of its children that have another key now. */
 type ReleasedKeys = Readonly<Record<string, Readonly<Record<string, string>>>>;
 
-export const releasedKeys: Readonly<Record<ShownChart, ReleasedKeys>> = { cluster: {}, container: {}, mesosSession: {} };
+export const releasedKeys: Readonly<Record<ShownChart, ReleasedKeys>> = {
+  cluster: {
+    '': {
+      acquiringLease: 'takingCharge',
+      retryingLease: 'takingChargeAgain',
+      retryingLoad: 'loadingAgain',
+      managing: 'serving',
+      sizeMismatch: 'refused',
+      teardownFailed: 'notTornDown',
+    },
+    managing: { containers: 'life', hostnames: 'naming', route: 'service' },
+    'managing.containers': { monitoring: 'running' },
+    'managing.session': { savingFrameworkId: 'recording', retryingSave: 'recordingAgain', frameworkRemoved: 'removed' },
+    'managing.session.frameworkRemoved': { resubscribing: 'unsubscribed', awaitingTaskShutdown: 'subscribed' },
+    'managing.placement': {
+      allPlaced: 'enough',
+      awaitingFailover: 'lettingJupyterMove',
+      awaitingOffers: 'seekingOffers',
+      awaitingResources: 'tooFewResources',
+    },
+    'managing.agents': { allUsable: 'trusted', avoidingFailedAgents: 'distrusted' },
+    'managing.membership': {
+      bootstrapping: 'forming',
+      complete: 'whole',
+      forcingNewCluster: 'rebuilding',
+      recreatingEtcd: 'beginningAnew',
+    },
+    'managing.membership.forcingNewCluster': { forcing: 'asking', retryingForce: 'askingAgain', awaitingLeader: 'rebuilt' },
+    'managing.membership.quorumLost': { awaitingOperator: 'waiting', probingSurvivors: 'asking' },
+    'managing.membership.recreatingEtcd': { closingRoute: 'closing', clearingHostnames: 'forgetting', retryingClear: 'forgettingAgain' },
+    'managing.leadership': { awaitingFirstLeader: 'unknown', awaitingSlowMembers: 'slow', elected: 'settled' },
+    'managing.maintenance': {
+      savingCommand: 'recording',
+      retryingSave: 'recordingAgain',
+      idle: 'watching',
+      unbalanced: 'crowded',
+      awaitingRebalanceOffer: 'seekingRoom',
+      evacuatingKernels: 'evacuating',
+      transferringLeadership: 'handingOver',
+      awaitingReports: 'pausing',
+    },
+    'managing.maintenance.evacuatingKernels': { awaitingKernels: 'waiting' },
+    'managing.hostnames': {
+      upToDate: 'current',
+      awaitingFailover: 'lettingJupyterMove',
+      checkingResult: 'checking',
+      retryingPublish: 'publishingAgain',
+    },
+    'managing.route': { closed: 'withdrawn', open: 'exposed', jupyterUnresponsive: 'silent' },
+    paused: { savingPause: 'recording', retryingPause: 'recordingAgain', awaitingResume: 'holding', retryingResume: 'resumingAgain' },
+    tearingDown: { removingFramework: 'asking', retryingRemoval: 'askingAgain' },
+  },
+  container: {
+    '': {
+      awaitingOffer: 'wanted',
+      retryingOffer: 'wantedAgain',
+      evicting: 'condemned',
+      stoppingWithFramework: 'ending',
+      unreachable: 'outOfReach',
+      retryingCleanup: 'replacingAgain',
+      backingOff: 'holdingBack',
+    },
+    launching: { awaitingTask: 'accepted', overdue: 'late', unconfirmed: 'doubtful' },
+    alive: { retryingProvision: 'provisioningAgain', savingHostKey: 'pinned', retryingSave: 'pinnedAgain' },
+    'alive.joiningEtcd': {
+      awaitingTurn: 'waitingForTurn',
+      savingStart: 'recording',
+      retryingSave: 'recordingAgain',
+      startingEtcd: 'starting',
+      retryingStart: 'startingAgain',
+    },
+    evicting: { awaitingQuorum: 'waiting' },
+    abandoned: { awaitingMemberRemoval: 'waiting' },
+    unreachable: { awaitingMemberRemoval: 'waiting' },
+  },
+  mesosSession: {
+    '': { superseded: 'failedOver', frameworkRemoved: 'tornDown' },
+    'connected.subscribed': { receivingHeartbeats: 'hearing' },
+  },
+};
 
-const releasedActors: Readonly<Record<string, string>> = { failover: 'gateway' };
+const releasedActors: Readonly<Record<string, string>> = { failover: 'gateway', fenceLostLeader: 'guardRoute', watchLease: 'watchCharge' };
 
 /** The released name of one of the cluster chart's child actors. */
 export const releasedActor = (id: string): string => releasedActors[id] ?? id;

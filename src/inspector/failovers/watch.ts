@@ -30,7 +30,7 @@ export function watchFailovers(actor: Actor<typeof clusterMachine>, { now, refus
   };
   actor.on('decision', (event) => publish(tracker.noteEvent(event, now())));
   const next = (snapshot: ClusterSnapshot): void => {
-    if (!snapshot.hasTag('serving')) return;
+    if (!snapshot.hasTag('managing')) return;
     const { stored, route, healthy, leader, reports } = snapshot.context;
     if (stored !== loaded) tracker.resume(stored.route, lastHostOf(stored), refusingSinceMs() ?? now());
     loaded = stored;

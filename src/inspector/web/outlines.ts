@@ -1,17 +1,18 @@
 /** The main paths through the container and cluster statecharts. */
 import type { Outline } from '#inspector/chart/outline.ts';
 import type { MachineDefinition } from '#inspector/feed-format.ts';
+import { releasedPath, type ShownChart } from '../../domain/monitoring/released-names.ts';
 
 /** A clockwise loop: launch at the top, etcd and leadership in the middle, replacement at the bottom. */
 const container: Outline = {
   width: 1_110,
   height: 630,
   main: {
-    wanted: [0, 10],
+    awaitingOffer: [0, 10],
     offered: [320, 10],
     launching: [640, 10],
     'alive.provisioning': [120, 150],
-    'alive.pinned': [400, 150],
+    'alive.savingHostKey': [400, 150],
     'alive.joiningEtcd': [690, 150],
     'alive.member.follower': [136, 325],
     'alive.member.leader.promoting': [430, 325],
@@ -21,16 +22,16 @@ const container: Outline = {
     replacing: [320, 570],
   },
   side: {
-    wantedAgain: [160, 66],
+    retryingOffer: [160, 66],
     adopting: [950, 10],
-    'alive.provisioningAgain': [190, 214],
-    'alive.pinnedAgain': [470, 214],
-    outOfReach: [955, 330],
-    condemned: [955, 330],
+    'alive.retryingProvision': [190, 214],
+    'alive.retryingSave': [470, 214],
+    unreachable: [955, 330],
+    evicting: [955, 330],
     abandoned: [955, 330],
-    ending: [955, 330],
-    replacingAgain: [10, 570],
-    holdingBack: [10, 570],
+    stoppingWithFramework: [955, 330],
+    retryingCleanup: [10, 570],
+    backingOff: [10, 570],
     '*': [955, 330],
     'alive.*': [190, 214],
     'alive.member.*': [136, 420],
@@ -49,18 +50,18 @@ const onlyActive = (column: number): Region => ({ frame: [10 + 220 * column, 540
 
 /** A failover passes through the first five regions, in this order. */
 const regions: Readonly<Record<string, Region>> = {
-  leadership: { frame: [10, 28, 350, 226], states: { settled: [16, 66], electing: [16, 162], '*': [186, 162] } },
-  service: { frame: [370, 28, 360, 226], states: { exposed: [16, 66], withdrawn: [194, 66], silent: [16, 162] } },
-  membership: { frame: [740, 28, 360, 226], states: { whole: [16, 66], quorumLost: [194, 66], repairing: [16, 162], '*': [194, 162] } },
-  naming: {
+  leadership: { frame: [10, 28, 350, 226], states: { elected: [16, 66], electing: [16, 162], '*': [186, 162] } },
+  route: { frame: [370, 28, 360, 226], states: { open: [16, 66], closed: [194, 66], jupyterUnresponsive: [16, 162] } },
+  membership: { frame: [740, 28, 360, 226], states: { complete: [16, 66], quorumLost: [194, 66], repairing: [16, 162], '*': [194, 162] } },
+  hostnames: {
     frame: [10, 264, 540, 266],
-    states: { current: [16, 56], lettingJupyterMove: [374, 56], publishing: [374, 200], checking: [16, 200], '*': [195, 140] },
+    states: { upToDate: [16, 56], awaitingFailover: [374, 56], publishing: [374, 200], checkingResult: [16, 200], '*': [195, 140] },
   },
   placement: {
     frame: [560, 264, 540, 266],
-    states: { enough: [16, 56], lettingJupyterMove: [374, 56], seekingOffers: [374, 200], '*': [16, 208] },
+    states: { allPlaced: [16, 56], awaitingFailover: [374, 56], awaitingOffers: [374, 200], '*': [16, 208] },
   },
-  ...Object.fromEntries(['session', 'storage', 'agents', 'maintenance', 'life'].map((name, column) => [name, onlyActive(column)])),
+  ...Object.fromEntries(['session', 'storage', 'agents', 'maintenance', 'containers'].map((name, column) => [name, onlyActive(column)])),
 };
 
 function cornersOf(isSide: boolean): Outline['main'] {
@@ -68,7 +69,7 @@ function cornersOf(isSide: boolean): Outline['main'] {
     Object.entries(regions).flatMap(([name, { frame, states }]) =>
       Object.entries(states)
         .filter(([key]) => (key === '*') === isSide)
-        .map(([key, [x, y]]): [string, Corner] => [`serving.${name}.${key}`, [frame[0] + x, frame[1] + y]]),
+        .map(([key, [x, y]]): [string, Corner] => [`managing.${name}.${key}`, [frame[0] + x, frame[1] + y]]),
     ),
   );
 }
@@ -79,7 +80,7 @@ const cluster: Outline = {
   main: cornersOf(false),
   side: cornersOf(true),
   frames: {
-    serving: { x: 0, y: 0, width: 1_110, height: 634 },
+    managing: { x: 0, y: 0, width: 1_110, height: 634 },
     ...Object.fromEntries(
       Object.entries(regions).map(
         ([
@@ -87,15 +88,27 @@ const cluster: Outline = {
           {
             frame: [x, y, width, height],
           },
-        ]) => [`serving.${name}`, { x, y, width, height }],
+        ]) => [`managing.${name}`, { x, y, width, height }],
       ),
     ),
   },
 };
 
+/** The outline of a chart in a recording of 0.7.0 or earlier, whose states have their released names. */
+function asReleased(chart: ShownChart, outline: Outline): Outline {
+  const translate = <Value>(byPath: Readonly<Record<string, Value>> = {}): Record<string, Value> =>
+    Object.fromEntries(Object.entries(byPath).map(([path, value]) => [releasedPath(chart, path), value]));
+  return { ...outline, main: translate(outline.main), side: translate(outline.side), frames: translate(outline.frames) };
+}
+
+/** Each outline with its machine's id and some of its states, because another program may have a machine with the same id. */
+const outlines: readonly (readonly [machineId: string, keys: readonly string[], outline: Outline])[] = [
+  ['container', ['awaitingOffer', 'alive', 'replacing'], container],
+  ['container', ['wanted', 'alive', 'replacing'], asReleased('container', container)],
+  ['cluster', ['acquiringLease', 'managing'], cluster],
+  ['cluster', ['takingCharge', 'serving'], asReleased('cluster', cluster)],
+];
+
 export function outlineOf({ machineId, root }: MachineDefinition): Outline | undefined {
-  // Another program may have a machine with the same id.
-  const has = (...keys: readonly string[]): boolean => keys.every((key) => root.states.some((state) => state.key === key));
-  if (machineId === 'container' && has('offered', 'alive', 'replacing')) return container;
-  return machineId === 'cluster' && has('takingCharge', 'serving') ? cluster : undefined;
+  return outlines.find(([id, keys]) => id === machineId && keys.every((key) => root.states.some((state) => state.key === key)))?.[2];
 }

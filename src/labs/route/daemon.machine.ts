@@ -72,17 +72,17 @@ export type DaemonEvent =
 const snapshotOf = ({ value, context }: Core): AnyMachineSnapshot => core.resolveState({ value, context } as never) as AnyMachineSnapshot;
 
 /** The states in which the daemon waits for the infra etcd or for a retry. */
-const waitStates = ['closing', 'doubting', 'lettingGo', 'lettingGoAgain', 'opening'] as const;
+const waitStates = ['closingRoute', 'rereadingRoute', 'awaitingConfirmation', 'retryingConfirmation', 'openingRoute'] as const;
 const isAt = ({ value }: Pick<Core, 'value'>, state: string): boolean => JSON.stringify(value).includes(`"${state}"`);
 export const isWaiting = (at: Core): boolean => waitStates.some((state) => isAt(at, state));
 
-const isFencing = ({ value }: Pick<Core, 'value'>): boolean => JSON.stringify(value).includes('"expiry":"running"');
+const isFencing = ({ value }: Pick<Core, 'value'>): boolean => JSON.stringify(value).includes('"oldLease":"expiring"');
 
 /** The start or stop of Jupyter that is in progress, if any. */
 export function actsOn(at: Core): { readonly slot: 'stopJupyter' | 'startJupyter'; readonly node: string } | null {
   const { value, context } = at;
-  const node = value === 'starting' ? context.leader : isAt(at, 'stopping') ? context.jupyterHost : null;
-  return node === null ? null : { slot: value === 'starting' ? 'startJupyter' : 'stopJupyter', node: node.taskId };
+  const node = value === 'startingJupyter' ? context.leader : isAt(at, 'stopping') ? context.jupyterHost : null;
+  return node === null ? null : { slot: value === 'startingJupyter' ? 'startJupyter' : 'stopJupyter', node: node.taskId };
 }
 
 interface Action {
@@ -114,7 +114,12 @@ const isSlot = (name: string | undefined): name is Slot =>
   name === 'closeRoute' || name === 'openRoute' || name === 'readRoute' || name === 'awaitGateways';
 
 /** The request that is pending in each of these states. */
-const requestByState = { closing: 'closeRoute', opening: 'openRoute', reading: 'readRoute', lettingGo: 'awaitGateways' } as const;
+const requestByState = {
+  closingRoute: 'closeRoute',
+  openingRoute: 'openRoute',
+  reading: 'readRoute',
+  awaitingConfirmation: 'awaitGateways',
+} as const;
 const pendingRequestIn = (at: Pick<Core, 'value'>): Slot | null =>
   Object.entries(requestByState).find(([state]) => isAt(at, state))?.[1] ?? null;
 
@@ -149,7 +154,7 @@ function withEffect({ hasContainers }: DaemonContext, outcome: Outcome<DaemonCon
 function dispatch(context: DaemonContext, event: EventObject | null, isAnswer = false): Outcome<DaemonContext> {
   if (context.core === null || event === null) return { context: {} };
   const [next, actions] = transition(core, snapshotOf(context.core) as never, event as never) as unknown as Transition;
-  if (!isAt(next, 'giving')) return toOutcome(context, [next, actions], isAnswer);
+  if (!isAt(next, 'granting')) return toOutcome(context, [next, actions], isAnswer);
   // The write of the serving lease is modelled as instantaneous.
   const [started, more] = transition(
     core,
@@ -193,7 +198,7 @@ function outcomeOf(context: DaemonContext, event: DaemonEvent): Outcome<DaemonCo
       return dispatch(context, event);
     case 'fenced':
     case 'deadline': {
-      const states = event.type === 'fenced' ? ['expiry.running'] : waitStates;
+      const states = event.type === 'fenced' ? ['oldLease.expiring'] : waitStates;
       const timers = context.core === null ? [] : [...runningTimers(snapshotOf(context.core)).values()];
       const type = timers.find((timer) => states.some((state) => timer.includes(`.${state}`)));
       return dispatch(context, type === undefined ? null : { type });

@@ -217,11 +217,11 @@ function stateText(value: unknown): string {
         .join();
 }
 
-/** Formats a daemon's state. In `ending` it shows only the gateway and Jupyter regions, because the lease is written instantly here. */
+/** Formats a daemon's state. While it fences, it shows only the gateway and Jupyter regions, because the lease is written instantly here. */
 function formatState({ value }: Core): string {
-  const { ending } = value as { readonly ending?: Readonly<Record<'gateways' | 'jupyter', unknown>> };
+  const { fencingOldJupyter: fencing } = value as { readonly fencingOldJupyter?: Readonly<Record<'gateways' | 'oldJupyter', unknown>> };
   const innermost = (region: unknown): string => stateText(region).split(', ').at(-1) ?? '';
-  return ending === undefined ? stateText(value) : `gateways: ${innermost(ending.gateways)}, Jupyter: ${innermost(ending.jupyter)}`;
+  return fencing === undefined ? stateText(value) : `gateways: ${innermost(fencing.gateways)}, Jupyter: ${innermost(fencing.oldJupyter)}`;
 }
 
 function rowOf(

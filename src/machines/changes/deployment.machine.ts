@@ -92,23 +92,23 @@ export const deploymentMachine = setup({
       },
       after: shortDeadline,
     },
-    locking: { meta: labels.locking, invoke: { ...step, id: 'lockHosts', src: 'lockHosts', onDone: 'supplying' }, after: shortDeadline },
-    supplying: {
+    locking: { meta: labels.locking, invoke: { ...step, id: 'lockHosts', src: 'lockHosts', onDone: 'uploading' }, after: shortDeadline },
+    uploading: {
       meta: labels.supplying,
-      invoke: { ...step, id: 'uploadToHosts', src: 'uploadToHosts', onDone: 'vacating' },
+      invoke: { ...step, id: 'uploadToHosts', src: 'uploadToHosts', onDone: 'vacatingHosts' },
       after: longDeadline,
     },
-    vacating: {
+    vacatingHosts: {
       meta: labels.vacating,
-      invoke: { ...step, id: 'vacateHosts', src: 'vacateHosts', onDone: 'recording' },
+      invoke: { ...step, id: 'vacateHosts', src: 'vacateHosts', onDone: 'recordingStage' },
       after: longDeadline,
     },
-    recording: {
+    recordingStage: {
       meta: labels.recording,
-      invoke: { ...step, id: 'recordStage', src: 'recordStage', onDone: 'retiring' },
+      invoke: { ...step, id: 'recordStage', src: 'recordStage', onDone: 'removingHosts' },
       after: shortDeadline,
     },
-    retiring: {
+    removingHosts: {
       meta: labels.retiring,
       invoke: { ...step, id: 'retireHosts', src: 'retireHosts', onDone: 'applying' },
       after: shortDeadline,
@@ -124,19 +124,19 @@ export const deploymentMachine = setup({
             ...step,
             id: 'startPass',
             src: 'startPass',
-            onDone: { target: 'choosing', actions: { type: 'queueHosts', params: ({ event }) => event.output } },
+            onDone: { target: 'choosingHost', actions: { type: 'queueHosts', params: ({ event }) => event.output } },
           },
           after: longDeadline,
         },
-        choosing: { always: [{ guard: 'hasHostToRestart', target: 'awaitingOthers' }, { target: 'verifying' }] },
-        awaitingOthers: {
+        choosingHost: { always: [{ guard: 'hasHostToRestart', target: 'awaitingOtherHosts' }, { target: 'verifying' }] },
+        awaitingOtherHosts: {
           meta: labels.awaitingOthers,
           invoke: { ...step, id: 'awaitOthers', src: 'awaitOthers', onDone: 'restarting' },
           after: longDeadline,
         },
         restarting: {
           meta: labels.restarting,
-          invoke: { ...step, id: 'restartHost', src: 'restartHost', onDone: { target: 'choosing', actions: 'nextHost' } },
+          invoke: { ...step, id: 'restartHost', src: 'restartHost', onDone: { target: 'choosingHost', actions: 'nextHost' } },
           after: longDeadline,
         },
         verifying: {
@@ -145,19 +145,19 @@ export const deploymentMachine = setup({
             ...step,
             id: 'finishPass',
             src: 'finishPass',
-            onDone: [{ guard: 'hasNextPass', target: 'starting', actions: 'nextPass' }, { target: '#deployment.settling' }],
+            onDone: [{ guard: 'hasNextPass', target: 'starting', actions: 'nextPass' }, { target: '#deployment.awaitingJupyter' }],
           },
           after: longDeadline,
         },
       },
     },
-    settling: {
+    awaitingJupyter: {
       meta: labels.settling,
       invoke: {
         ...step,
         id: 'awaitJupyter',
         src: 'awaitJupyter',
-        onDone: [{ guard: 'hasNextStage', target: 'vacating', actions: 'nextStage' }, { target: 'deployed' }],
+        onDone: [{ guard: 'hasNextStage', target: 'vacatingHosts', actions: 'nextStage' }, { target: 'deployed' }],
       },
       after: longDeadline,
     },

@@ -14,7 +14,7 @@ import { reasonOf } from '../shared/slots.ts';
 import { rolloutLabels as labels } from '../shared/labels.ts';
 
 const when = (params: RolloutStep['kind']) => ({ type: 'isStep', params }) as const;
-const during = (params: RolloutStep['kind']) => ({ guard: { type: 'isStepOver', params }, target: 'waiting' }) as const;
+const during = (params: RolloutStep['kind']) => ({ guard: { type: 'isStepOver', params }, target: 'awaitingMembers' }) as const;
 
 function stepFailure({ context }: { context: RolloutContext }): { reason: string } {
   const step = stepOf(context);
@@ -43,11 +43,11 @@ export const rolloutMachine = rollout.createMachine({
         src: 'saveRollout',
         input: ({ context }) => ({ rollout: required(context.rollout, 'a rollout') }),
         onDone: { target: 'idle', actions: 'announce' },
-        onError: { target: 'savingAgain', actions: reportWriteError('rollout') },
+        onError: { target: 'retryingSave', actions: reportWriteError('rollout') },
       },
-      after: { storeMs: { target: 'savingAgain', actions: reportWriteTimeout('rollout') } },
+      after: { storeMs: { target: 'retryingSave', actions: reportWriteTimeout('rollout') } },
     },
-    savingAgain: retryState('saving', labels.saving),
+    retryingSave: retryState('saving', labels.saving),
     awaitingKernels: {
       meta: labels.awaitingKernels,
       description: 'Waiting for busy kernels does not count against the deadline.',
@@ -55,7 +55,7 @@ export const rolloutMachine = rollout.createMachine({
     },
     active: {
       description: 'Each container that passes its check restarts the deadline. A rollback has none.',
-      initial: 'waiting',
+      initial: 'awaitingMembers',
       always: { guard: 'isAwaitingKernels', target: 'awaitingKernels' },
       after: {
         rolloutStepMs: {
@@ -65,7 +65,7 @@ export const rolloutMachine = rollout.createMachine({
         },
       },
       states: {
-        waiting: {
+        awaitingMembers: {
           meta: labels.waiting,
           exit: 'selectContainer',
           always: [
@@ -110,13 +110,13 @@ export const rolloutMachine = rollout.createMachine({
               { target: '#rollout.active', reenter: true, actions: 'notePassed' },
             ],
             onError: {
-              target: 'checkingAgain',
+              target: 'retryingCheck',
               actions: { type: 'noteFailed', params: ({ event }) => ({ reason: reasonOf(event.error) }) },
             },
           },
-          after: { rolloutCheckMs: { target: 'checkingAgain', actions: { type: 'noteFailed', params: { reason: timedOut } } } },
+          after: { rolloutCheckMs: { target: 'retryingCheck', actions: { type: 'noteFailed', params: { reason: timedOut } } } },
         },
-        checkingAgain: {
+        retryingCheck: {
           ...retryState('checking', labels.checking),
           always: [
             during('check'),

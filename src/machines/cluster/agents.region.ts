@@ -4,14 +4,14 @@ import { clusterLabels as labels } from '../shared/labels.ts';
 import { chart } from './chart.ts';
 
 export const agents = chart.createStateConfig({
-  initial: 'trusted',
+  initial: 'allUsable',
   states: {
-    trusted: { meta: labels.trusted, always: { guard: 'hasAvoidedAgents', target: 'distrusted' } },
-    distrusted: {
+    allUsable: { meta: labels.trusted, always: { guard: 'hasAvoidedAgents', target: 'avoidingFailedAgents' } },
+    avoidingFailedAgents: {
       meta: labels.distrusted,
       description: 'Agents on which launches failed are avoided for a limited time, while others have capacity.',
-      always: { guard: not('hasAvoidedAgents'), target: 'trusted' },
-      after: { avoidAgentMs: { target: 'trusted', actions: 'readmitAgents' } },
+      always: { guard: not('hasAvoidedAgents'), target: 'allUsable' },
+      after: { avoidAgentMs: { target: 'allUsable', actions: 'readmitAgents' } },
     },
   },
 });

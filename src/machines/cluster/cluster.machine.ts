@@ -14,10 +14,10 @@ import { leadership } from './leadership.region.ts';
 import { canShrink } from './maintenance.actions.ts';
 import { maintenance } from './maintenance.region.ts';
 import { membership } from './membership.region.ts';
-import { naming } from './hostnames.region.ts';
+import { hostnames } from './hostnames.region.ts';
 import { paused } from './paused.state.ts';
 import { placement } from './placement.region.ts';
-import { service } from './route.region.ts';
+import { route } from './route.region.ts';
 import { session } from './session.region.ts';
 import { storage } from './storage.region.ts';
 import { tearingDown } from './tearing-down.state.ts';
@@ -29,11 +29,11 @@ import { clusterLabels as labels } from '../shared/labels.ts';
 export const clusterMachine = chart.createMachine({
   id: 'cluster',
   context: ({ input }) => initialContext(input),
-  initial: 'takingCharge',
+  initial: 'acquiringLease',
   invoke: { id: 'load', src: 'load', onError: exitOnFailure('load', '.deposed') },
   on: { decision: { actions: withEvent('forwardReport') }, 'load.changed': { actions: withEvent('noteLoad') } },
   states: {
-    takingCharge: {
+    acquiringLease: {
       meta: labels.takingCharge,
       description: 'Only one daemon is active: the previous lease must expire first. Meanwhile a standby fences a lost leader.',
       invoke: [
@@ -42,12 +42,12 @@ export const clusterMachine = chart.createMachine({
           src: 'acquireLease',
           input: {},
           onDone: 'loading',
-          onError: { target: 'takingChargeAgain', actions: reportError('daemon.lease_pending') },
+          onError: { target: 'retryingLease', actions: reportError('daemon.lease_pending') },
         },
         { id: 'fenceLostLeader', src: 'fenceLostLeader', input: {}, onError: exitOnFailure('fenceLostLeader') },
       ],
     },
-    takingChargeAgain: retryState('takingCharge', labels.takingCharge),
+    retryingLease: retryState('acquiringLease', labels.takingCharge),
     loading: {
       tags: 'loading',
       meta: labels.loading,
@@ -59,7 +59,7 @@ export const clusterMachine = chart.createMachine({
           {
             guard: ({ event, context }) =>
               event.output.commands.size === null && sizeOf(event.output) > 0 && sizeOf(event.output) !== context.size,
-            target: 'refused',
+            target: 'sizeMismatch',
             actions: {
               type: 'report',
               params: ({ context, event }) =>
@@ -68,22 +68,22 @@ export const clusterMachine = chart.createMachine({
           },
           {
             guard: ({ event }) => event.output.commands.isPaused,
-            target: '#cluster.paused.holding',
+            target: '#cluster.paused.awaitingResume',
             actions: assign(({ context, event }) => contextFromStore(context, event.output)),
           },
           {
-            target: 'serving',
+            target: 'managing',
             actions: assign(({ context, event }) => contextFromStore(context, event.output)),
           },
         ],
-        onError: { target: 'loadingAgain', actions: reportError('store.load_failed') },
+        onError: { target: 'retryingLoad', actions: reportError('store.load_failed') },
       },
-      after: { storeMs: { target: 'loadingAgain', actions: reportTimeout('store.load_failed') } },
+      after: { storeMs: { target: 'retryingLoad', actions: reportTimeout('store.load_failed') } },
     },
-    loadingAgain: { ...retryState('loading', labels.loading), tags: 'loading' },
+    retryingLoad: { ...retryState('loading', labels.loading), tags: 'loading' },
 
-    serving: {
-      tags: 'serving',
+    managing: {
+      tags: 'managing',
       type: 'parallel',
       entry: ['reportResizedNames', 'spawnContainers'],
       exit: Array.from({ length: sizes.most }, (_, slot) => stopChild(containerId(slot))),
@@ -194,9 +194,9 @@ export const clusterMachine = chart.createMachine({
         },
       },
       states: {
-        life: {
-          initial: 'running',
-          states: { running: { meta: labels.running, on: { 'cluster.tearDown': '#cluster.tearingDown' } } },
+        containers: {
+          initial: 'monitoring',
+          states: { monitoring: { meta: labels.running, on: { 'cluster.tearDown': '#cluster.tearingDown' } } },
         },
         session,
         placement,
@@ -204,20 +204,20 @@ export const clusterMachine = chart.createMachine({
         membership,
         leadership,
         maintenance,
-        naming,
-        service,
+        hostnames,
+        route,
         storage,
       },
     },
     paused,
     tearingDown,
 
-    refused: {
+    sizeMismatch: {
       type: 'final',
       description: 'With a different size, the daemon would treat existing members as orphans.',
     },
     tornDown: { type: 'final', tags: 'tornDown' },
-    notTornDown: { type: 'final' },
+    teardownFailed: { type: 'final' },
     deposed: { type: 'final', tags: 'deposed' },
   },
 });

@@ -150,7 +150,7 @@ export type ClusterTag =
   /** The stored state is being read, so the context is not current. */
   | 'loading'
   /** The daemon is active and manages the containers. */
-  | 'serving'
+  | 'managing'
   | 'paused'
   /** An operator's command has been accepted, but is not stored yet. */
   | 'savingCommand'

@@ -28,7 +28,7 @@ interface Cluster {
 
 export function managementOf(snapshot: ClusterSnapshot): Management {
   if (snapshot.hasTag('paused')) return 'paused';
-  if (!snapshot.hasTag('serving')) return 'unmanaged';
+  if (!snapshot.hasTag('managing')) return 'unmanaged';
   return canSpareMember(snapshot.context) ? 'redundant' : 'degraded';
 }
 

@@ -6,22 +6,22 @@ import { clusterLabels as labels } from '../shared/labels.ts';
 import { chart } from './chart.ts';
 import { nodesToAudit, nodesToPublish, tableOf } from './context.ts';
 
-export const naming = chart.createStateConfig({
-  initial: 'current',
+export const hostnames = chart.createStateConfig({
+  initial: 'upToDate',
   states: {
-    current: {
+    upToDate: {
       tags: 'hostnamesCurrent',
       meta: labels.current,
       always: [
-        { guard: 'hasNamesToAssign', target: 'current', reenter: true, actions: 'assignNames' },
-        { guard: and(['hasNamesToPublish', 'isFailingOver']), target: 'lettingJupyterMove' },
+        { guard: 'hasNamesToAssign', target: 'upToDate', reenter: true, actions: 'assignNames' },
+        { guard: and(['hasNamesToPublish', 'isFailingOver']), target: 'awaitingFailover' },
         { guard: 'hasNamesToPublish', target: 'publishing' },
       ],
       // Audit periodically: an operator, or a write that seemed to fail but was applied, may have changed a hosts file.
       after: {
         namesAuditMs: [
           { guard: 'hasNamesToAudit', target: 'auditing' },
-          { target: 'current', reenter: true },
+          { target: 'upToDate', reenter: true },
         ],
       },
     },
@@ -30,7 +30,7 @@ export const naming = chart.createStateConfig({
       meta: labels.current,
       description: 'Rewrites every hosts file to undo external changes. A pending update takes priority.',
       always: [
-        { guard: 'hasNamesToAssign', target: 'current' },
+        { guard: 'hasNamesToAssign', target: 'upToDate' },
         { guard: 'hasNamesToPublish', target: 'publishing' },
       ],
       invoke: {
@@ -38,7 +38,7 @@ export const naming = chart.createStateConfig({
         src: 'publishNames',
         input: ({ context }) => ({ names: context.names, table: tableOf(context), nodes: nodesToAudit(context) }),
         onDone: {
-          target: 'checking',
+          target: 'checkingResult',
           actions: [
             { type: 'reportPublishFailures', params: ({ event }) => event.output },
             'forgetPublished',
@@ -46,22 +46,22 @@ export const naming = chart.createStateConfig({
           ],
         },
         onError: {
-          target: 'publishingAgain',
+          target: 'retryingPublish',
           actions: ['forgetPublished', reportError('names.audit_failed')],
         },
       },
       after: {
         publishNamesMs: {
-          target: 'publishingAgain',
+          target: 'retryingPublish',
           actions: ['forgetPublished', reportTimeout('names.audit_failed')],
         },
       },
     },
-    lettingJupyterMove: {
+    awaitingFailover: {
       meta: labels.publishing,
       description: 'Delays the hosts files briefly, to leave the CPU to the starting Jupyter.',
       always: [
-        { guard: or(['hasNamesToAssign', not('hasNamesToPublish')]), target: 'current' },
+        { guard: or(['hasNamesToAssign', not('hasNamesToPublish')]), target: 'upToDate' },
         { guard: not('isFailingOver'), target: 'publishing' },
       ],
       after: { namesWaitMs: 'publishing' },
@@ -73,24 +73,24 @@ export const naming = chart.createStateConfig({
         src: 'publishNames',
         input: ({ context }) => ({ names: context.names, table: tableOf(context), nodes: nodesToPublish(context) }),
         onDone: {
-          target: 'checking',
+          target: 'checkingResult',
           actions: [
             { type: 'reportPublishFailures', params: ({ event }) => event.output },
             { type: 'notePublished', params: ({ event }) => event.output },
           ],
         },
-        onError: { target: 'publishingAgain', actions: reportError('names.publish_failed') },
+        onError: { target: 'retryingPublish', actions: reportError('names.publish_failed') },
       },
-      after: { publishNamesMs: { target: 'publishingAgain', actions: reportTimeout('names.publish_failed') } },
+      after: { publishNamesMs: { target: 'retryingPublish', actions: reportTimeout('names.publish_failed') } },
     },
-    checking: {
+    checkingResult: {
       description: 'Unreachable containers are retried after a delay. New hostnames are published at once.',
       always: [
-        { guard: 'hasNamesToAssign', target: 'current' },
-        { guard: 'hasNamesToPublish', target: 'publishingAgain' },
-        { target: 'current' },
+        { guard: 'hasNamesToAssign', target: 'upToDate' },
+        { guard: 'hasNamesToPublish', target: 'retryingPublish' },
+        { target: 'upToDate' },
       ],
     },
-    publishingAgain: retryState('current', labels.publishing),
+    retryingPublish: retryState('upToDate', labels.publishing),
   },
 });

@@ -9,20 +9,20 @@ import { chart, leadershipActions } from './chart.ts';
  * The quorum counts as lost after `quorumLossMs` without a leader, if too few members are healthy. The report is repeated, because the
  * membership region ignores it during a recovery, which may fail.
  */
-const detectQuorumLoss = (target: 'unknown' | 'electing') =>
+const detectQuorumLoss = (target: 'awaitingFirstLeader' | 'electing') =>
   ({
     quorumLossMs: [
-      { guard: 'mayQuorumBeSlow', target: 'slow' },
+      { guard: 'mayQuorumBeSlow', target: 'awaitingSlowMembers' },
       { guard: 'hasLostQuorum', target, reenter: true, actions: 'raiseQuorumLost' },
       { target, reenter: true },
     ],
   }) as const;
 
 export const leadership = chart.createStateConfig({
-  initial: 'unknown',
+  initial: 'awaitingFirstLeader',
   on: {
     'leader.settled': {
-      target: '.settled',
+      target: '.elected',
       actions: [
         withEvent('noteLeader'),
         'adoptResponding',
@@ -36,9 +36,9 @@ export const leadership = chart.createStateConfig({
     },
   },
   states: {
-    unknown: { meta: labels.leaderUnknown, after: detectQuorumLoss('unknown') },
+    awaitingFirstLeader: { meta: labels.leaderUnknown, after: detectQuorumLoss('awaitingFirstLeader') },
     electing: { meta: labels.electing, after: detectQuorumLoss('electing') },
-    slow: {
+    awaitingSlowMembers: {
       meta: labels.electing,
       description: 'No leader is known, but the overloaded daemon may only be missing the responses.',
       always: { guard: not('mayQuorumBeSlow'), target: 'electing' },
@@ -46,6 +46,6 @@ export const leadership = chart.createStateConfig({
         overloadGraceMs: [{ guard: 'hasLostQuorum', target: 'electing', actions: 'raiseQuorumLost' }, { target: 'electing' }],
       },
     },
-    settled: { tags: 'leaderElected', meta: labels.settled, on: { 'leader.vanished': { target: 'electing', actions: 'forgetLeader' } } },
+    elected: { tags: 'leaderElected', meta: labels.settled, on: { 'leader.vanished': { target: 'electing', actions: 'forgetLeader' } } },
   },
 });

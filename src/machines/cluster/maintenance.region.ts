@@ -22,10 +22,10 @@ export const maintenance = chart.createStateConfig({
   description:
     'Drains agents and removes surplus slots: the leadership moves first, then one container at a time. Containers that share an agent ' +
     'are rebalanced when another agent has capacity.',
-  initial: 'watching',
+  initial: 'idle',
   on: {
     'agent.drain': {
-      target: '.recording',
+      target: '.savingCommand',
       actions: [
         assign({ commands: ({ context, event }) => withKernelWait(drain(context.commands, event.hostname), 'drain', event.kernelWaitMs) }),
         { type: 'report', params: ({ event }) => createEvent('agent.draining', { agent: event.hostname }) },
@@ -43,7 +43,7 @@ export const maintenance = chart.createStateConfig({
         ],
       },
       {
-        target: '.recording',
+        target: '.savingCommand',
         actions: [
           cancel(waitingScale),
           assign({
@@ -54,23 +54,23 @@ export const maintenance = chart.createStateConfig({
       },
     ],
     'daemon.logLevel': {
-      target: '.recording',
+      target: '.savingCommand',
       actions: assign({ commands: ({ context, event }) => ({ ...context.commands, logLevel: event.level }) }),
     },
     'daemon.egress': {
-      target: '.recording',
+      target: '.savingCommand',
       actions: assign({ commands: ({ context, event }) => ({ ...context.commands, egress: event.egress }) }),
     },
     'kernels.place': {
-      target: '.recording',
+      target: '.savingCommand',
       actions: assign({ commands: ({ context, event }) => ({ ...context.commands, kernels: event.placement }) }),
     },
     'rollout.wait': {
-      target: '.recording',
+      target: '.savingCommand',
       actions: assign({ commands: ({ context, event }) => withKernelWait(context.commands, 'rollout', event.kernelWaitMs) }),
     },
     'agent.undrain': {
-      target: '.recording',
+      target: '.savingCommand',
       actions: [
         assign({ commands: ({ context, event }) => undrain(context.commands, event.hostname) }),
         { type: 'report', params: ({ event }) => createEvent('agent.undrained', { agent: event.hostname }) },
@@ -78,59 +78,63 @@ export const maintenance = chart.createStateConfig({
     },
   },
   states: {
-    recording: {
+    savingCommand: {
       tags: 'savingCommand',
       meta: labels.recordingOrders,
       invoke: {
         id: 'saveCommands',
         src: 'saveCommands',
         input: ({ context }) => ({ commands: context.commands }),
-        onDone: [{ guard: ({ context }) => wantedSize(context) > context.size, target: '#cluster.loading' }, { target: 'watching' }],
-        onError: { target: 'recordingAgain', actions: reportWriteError('command') },
+        onDone: [{ guard: ({ context }) => wantedSize(context) > context.size, target: '#cluster.loading' }, { target: 'idle' }],
+        onError: { target: 'retryingSave', actions: reportWriteError('command') },
       },
-      after: { storeMs: 'recordingAgain' },
+      after: { storeMs: 'retryingSave' },
     },
-    recordingAgain: { ...retryState('recording', labels.recordingOrders), tags: 'savingCommand' },
-    watching: {
+    retryingSave: { ...retryState('savingCommand', labels.recordingOrders), tags: 'savingCommand' },
+    idle: {
       always: [
-        { guard: ({ context }) => leavingStep(context).kind === 'transferLeadership', target: 'handingOver', actions: 'reportTransfer' },
-        { guard: ({ context }) => leavingStep(context).kind === 'move', target: 'evacuating', actions: 'planRemoval' },
-        { guard: 'shouldRebalance', target: 'crowded' },
+        {
+          guard: ({ context }) => leavingStep(context).kind === 'transferLeadership',
+          target: 'transferringLeadership',
+          actions: 'reportTransfer',
+        },
+        { guard: ({ context }) => leavingStep(context).kind === 'move', target: 'evacuatingKernels', actions: 'planRemoval' },
+        { guard: 'shouldRebalance', target: 'unbalanced' },
       ],
       on: onSwitchover,
     },
-    crowded: {
+    unbalanced: {
       meta: labels.crowded,
       description: 'Losing an agent with two of three containers would cost etcd its quorum.',
-      always: { guard: not('shouldRebalance'), target: 'watching' },
+      always: { guard: not('shouldRebalance'), target: 'idle' },
       entry: assign({ rebalanceWaitMs: null }),
-      on: { ...onSwitchover, 'containers.spread': { target: 'seekingRoom', actions: withEvent('noteRebalanceWait') } },
-      after: { rebalanceEveryMs: 'seekingRoom' },
+      on: { ...onSwitchover, 'containers.spread': { target: 'awaitingRebalanceOffer', actions: withEvent('noteRebalanceWait') } },
+      after: { rebalanceEveryMs: 'awaitingRebalanceOffer' },
     },
-    seekingRoom: {
+    awaitingRebalanceOffer: {
       meta: labels.seekingRoom,
       entry: 'reviveOffers',
-      always: { guard: not('shouldRebalance'), target: 'watching' },
+      always: { guard: not('shouldRebalance'), target: 'idle' },
       on: {
         ...onSwitchover,
-        'offers.received': { guard: withEvent('hasBetterOffer'), target: 'evacuating', actions: withEvent('planRebalance') },
+        'offers.received': { guard: withEvent('hasBetterOffer'), target: 'evacuatingKernels', actions: withEvent('planRebalance') },
         'containers.spread': { actions: [withEvent('noteRebalanceWait'), 'reviveOffers'] },
       },
-      after: { offersMs: 'crowded' },
+      after: { offersMs: 'unbalanced' },
     },
-    evacuating: {
+    evacuatingKernels: {
       meta: labels.evacuating,
       description: 'The container takes no new kernels. If the cluster is degraded afterwards, the step is planned again.',
       exit: ['forgetRemoval', 'updateRollout'],
-      always: { guard: not('isRemovalDue'), target: 'pausing' },
+      always: { guard: not('isRemovalDue'), target: 'awaitingReports' },
       on: {
         'kernels.awaited': { actions: [withEvent('noteBusyKernels'), 'updateRollout'] },
         // The wait can last hours. It begins again afterwards, so no cell is interrupted sooner.
         'leader.switchover': { guard: withEvent('mustSwitchOver'), target: 'switchingOver' },
       },
-      initial: 'waiting',
+      initial: 'awaitingKernels',
       states: {
-        waiting: {
+        awaitingKernels: {
           invoke: {
             id: 'evacuation',
             src: 'evacuation',
@@ -144,7 +148,7 @@ export const maintenance = chart.createStateConfig({
           on: {
             'containers.spread': {
               guard: ({ context, event }) => context.removal?.cause === 'rebalance' && event.kernelWaitMs !== undefined,
-              target: 'waiting',
+              target: 'awaitingKernels',
               reenter: true,
               actions: withEvent('noteRebalanceWait'),
             },
@@ -152,9 +156,9 @@ export const maintenance = chart.createStateConfig({
         },
         done: { type: 'final' },
       },
-      onDone: 'pausing',
+      onDone: 'awaitingReports',
     },
-    handingOver: {
+    transferringLeadership: {
       tags: 'transferringLeadership',
       meta: labels.handingOver,
       invoke: {
@@ -164,10 +168,10 @@ export const maintenance = chart.createStateConfig({
           leader: memberNode(context, required(context.leader, 'a leader').taskId),
           avoid: ineligibleLeaders(context),
         }),
-        onDone: 'pausing',
-        onError: { target: 'pausing', actions: reportError('leader.transfer_failed') },
+        onDone: 'awaitingReports',
+        onError: { target: 'awaitingReports', actions: reportError('leader.transfer_failed') },
       },
-      after: { transferLeadershipMs: { target: 'pausing', actions: reportTimeout('leader.transfer_failed') } },
+      after: { transferLeadershipMs: { target: 'awaitingReports', actions: reportTimeout('leader.transfer_failed') } },
     },
     switchingOver: {
       tags: 'transferringLeadership',
@@ -187,15 +191,15 @@ export const maintenance = chart.createStateConfig({
           assertEvent(event, 'leader.switchover');
           return { leader: memberNode(context, required(context.leader, 'a leader').taskId), avoid: nonCandidates(context, event.taskId) };
         },
-        onDone: 'pausing',
-        onError: { target: 'pausing', actions: reportError('leader.transfer_failed') },
+        onDone: 'awaitingReports',
+        onError: { target: 'awaitingReports', actions: reportError('leader.transfer_failed') },
       },
-      after: { transferLeadershipMs: { target: 'pausing', actions: reportTimeout('leader.transfer_failed') } },
+      after: { transferLeadershipMs: { target: 'awaitingReports', actions: reportTimeout('leader.transfer_failed') } },
     },
-    pausing: {
+    awaitingReports: {
       meta: labels.moving,
       description: 'Waits for the container reports to reflect the last step.',
-      after: { awaitReportsMs: 'watching' },
+      after: { awaitReportsMs: 'idle' },
     },
   },
 });

@@ -12,8 +12,8 @@ import { votersOf, type ClusterContext } from './context.ts';
 import { type Survivors } from './setup.ts';
 
 /** The target is absolute, because several states share this transition. */
-const recreateEtcd = { guard: 'areAllMembersDead', target: '#cluster.serving.membership.beginningAnew' } as const;
-const rebuild = { guard: 'mustForceNewCluster', target: 'rebuilding' } as const;
+const recreateEtcd = { guard: 'areAllMembersDead', target: '#cluster.managing.membership.recreatingEtcd' } as const;
+const rebuild = { guard: 'mustForceNewCluster', target: 'forcingNewCluster' } as const;
 const reportAllMembersLost = { type: 'report', params: createEvent('etcd.all_members_lost', {}) } as const;
 const reportComplete = {
   type: 'report',
@@ -27,14 +27,14 @@ const killStrandedMembers = {
 } as const;
 
 export const membership = chart.createStateConfig({
-  initial: 'forming',
+  initial: 'bootstrapping',
   on: {
-    'membership.whole': { target: '.whole', actions: leadershipActions },
+    'membership.whole': { target: '.complete', actions: leadershipActions },
     'quorum.lost': '.quorumLost',
   },
   states: {
-    forming: { meta: labels.forming, always: [recreateEtcd, rebuild] },
-    whole: {
+    bootstrapping: { meta: labels.forming, always: [recreateEtcd, rebuild] },
+    complete: {
       tags: 'membershipComplete',
       meta: labels.whole,
       always: [recreateEtcd, rebuild],
@@ -43,17 +43,17 @@ export const membership = chart.createStateConfig({
     repairing: {
       meta: labels.repairing,
       always: [recreateEtcd, rebuild],
-      on: { 'membership.whole': { target: 'whole', actions: [...leadershipActions, reportComplete] } },
+      on: { 'membership.whole': { target: 'complete', actions: [...leadershipActions, reportComplete] } },
     },
-    rebuilding: {
+    forcingNewCluster: {
       meta: labels.rebuilding,
       description: 'Mesos reports most members dead. A new cluster is forced from the most up-to-date survivor, then others join.',
       always: recreateEtcd,
       // Ignore membership reports from before the forced recovery.
       on: { 'membership.whole': {}, 'quorum.lost': {} },
-      initial: 'asking',
+      initial: 'forcing',
       states: {
-        asking: {
+        forcing: {
           invoke: {
             id: 'rebuildEtcd',
             src: 'rebuildEtcd',
@@ -61,30 +61,30 @@ export const membership = chart.createStateConfig({
             onDone: [
               {
                 guard: ({ event }) => event.output.kind === 'forced',
-                target: 'rebuilt',
+                target: 'awaitingLeader',
                 actions: { type: 'reportForced', params: ({ event }) => event.output },
               },
-              { guard: hasNoSurvivor, target: 'askingAgain', actions: killStrandedMembers },
+              { guard: hasNoSurvivor, target: 'retryingForce', actions: killStrandedMembers },
               {
                 guard: ({ event }) => event.output.kind === 'unconfirmed',
-                target: '#cluster.serving.membership.quorumLost',
+                target: '#cluster.managing.membership.quorumLost',
                 actions: { type: 'reportNotForced', params: ({ event }) => event.output },
               },
-              { target: 'askingAgain', actions: { type: 'reportNotForced', params: ({ event }) => event.output } },
+              { target: 'retryingForce', actions: { type: 'reportNotForced', params: ({ event }) => event.output } },
             ],
-            onError: { target: 'askingAgain', actions: reportError('quorum.force_failed') },
+            onError: { target: 'retryingForce', actions: reportError('quorum.force_failed') },
           },
-          after: { rebuildMs: { target: 'askingAgain', actions: reportTimeout('quorum.force_failed') } },
+          after: { rebuildMs: { target: 'retryingForce', actions: reportTimeout('quorum.force_failed') } },
         },
-        askingAgain: {
+        retryingForce: {
           description: 'If no survivor leads, only an operator may be able to help. `quorumLost` accepts a recovery, and keeps asking.',
-          ...retryState([{ guard: 'hasLostQuorum', target: '#cluster.serving.membership.quorumLost' }, { target: 'asking' }]),
-          always: { guard: 'mayHaveMajority', target: '#cluster.serving.membership.repairing' },
+          ...retryState([{ guard: 'hasLostQuorum', target: '#cluster.managing.membership.quorumLost' }, { target: 'forcing' }]),
+          always: { guard: 'mayHaveMajority', target: '#cluster.managing.membership.repairing' },
         },
-        rebuilt: {
+        awaitingLeader: {
           description: 'The next member list and a leader confirm the recovery. Without them, `repairing` detects the loss again.',
-          always: { guard: 'isRecovered', target: '#cluster.serving.membership.repairing' },
-          after: { rebuildMs: '#cluster.serving.membership.repairing' },
+          always: { guard: 'isRecovered', target: '#cluster.managing.membership.repairing' },
+          after: { rebuildMs: '#cluster.managing.membership.repairing' },
         },
       },
     },
@@ -92,19 +92,19 @@ export const membership = chart.createStateConfig({
       tags: 'quorumLost',
       meta: labels.quorumLost,
       // Before the first election, there are no hostnames to clear, and the membership chart bootstraps again by itself.
-      always: [recreateEtcd, { guard: 'areAllInitialMembersDead', target: 'forming', actions: reportAllMembersLost }],
-      initial: 'waiting',
+      always: [recreateEtcd, { guard: 'areAllInitialMembersDead', target: 'bootstrapping', actions: reportAllMembersLost }],
+      initial: 'awaitingOperator',
       states: {
-        waiting: {
+        awaitingOperator: {
           tags: 'awaitingRecovery',
           after: {
             probeSurvivorsEveryMs: [
-              { guard: 'canProbeSurvivors', target: 'asking' },
-              { target: 'waiting', reenter: true },
+              { guard: 'canProbeSurvivors', target: 'probingSurvivors' },
+              { target: 'awaitingOperator', reenter: true },
             ],
           },
         },
-        asking: {
+        probingSurvivors: {
           tags: 'awaitingRecovery',
           description: 'A new daemon has no member list, so it asks a survivor.',
           invoke: {
@@ -114,14 +114,14 @@ export const membership = chart.createStateConfig({
             onDone: [
               {
                 guard: ({ event }) => event.output.kind === 'forced',
-                target: '#cluster.serving.membership.rebuilding.rebuilt',
+                target: '#cluster.managing.membership.forcingNewCluster.awaitingLeader',
                 actions: { type: 'reportForced', params: ({ event }) => event.output },
               },
-              { target: 'waiting', actions: killStrandedMembers },
+              { target: 'awaitingOperator', actions: killStrandedMembers },
             ],
-            onError: { target: 'waiting', actions: reportError('quorum.force_failed') },
+            onError: { target: 'awaitingOperator', actions: reportError('quorum.force_failed') },
           },
-          after: { rebuildMs: { target: 'waiting', actions: reportTimeout('quorum.force_failed') } },
+          after: { rebuildMs: { target: 'awaitingOperator', actions: reportTimeout('quorum.force_failed') } },
         },
         recovering: {
           meta: labels.rebuilding,
@@ -140,15 +140,15 @@ export const membership = chart.createStateConfig({
               };
             },
             onDone: [
-              { guard: hasNoSurvivor, target: 'waiting', actions: [killStrandedMembers, 'confirmMarkedGone'] },
+              { guard: hasNoSurvivor, target: 'awaitingOperator', actions: [killStrandedMembers, 'confirmMarkedGone'] },
               {
-                target: '#cluster.serving.membership.rebuilding.rebuilt',
+                target: '#cluster.managing.membership.forcingNewCluster.awaitingLeader',
                 actions: { type: 'reportRecovered', params: ({ event }) => event.output },
               },
             ],
-            onError: { target: 'waiting', actions: reportError('quorum.recovery_failed') },
+            onError: { target: 'awaitingOperator', actions: reportError('quorum.recovery_failed') },
           },
-          after: { rebuildMs: { target: 'waiting', actions: reportTimeout('quorum.recovery_failed') } },
+          after: { rebuildMs: { target: 'awaitingOperator', actions: reportTimeout('quorum.recovery_failed') } },
         },
       },
       // A repeated report must not interrupt the recovery.
@@ -158,30 +158,30 @@ export const membership = chart.createStateConfig({
         params: ({ context }) => createEvent('quorum.lost', { members: possibleMembers(context.reports).map(({ taskId }) => taskId) }),
       },
     },
-    beginningAnew: {
+    recreatingEtcd: {
       meta: labels.beginningAnew,
       description:
         'Mesos reports all members dead. The route is closed, the hostnames are cleared, and a new etcd cluster is bootstrapped.',
       entry: reportAllMembersLost,
-      initial: 'closing',
+      initial: 'closingRoute',
       // Ignore reports about the old etcd cluster. If its route opens late, close it again.
-      on: { 'membership.whole': {}, 'quorum.lost': {}, 'service.exposed': '.closing' },
+      on: { 'membership.whole': {}, 'quorum.lost': {}, 'service.exposed': '.closingRoute' },
       states: {
-        closing: {
+        closingRoute: {
           entry: 'closeRouteToDeadHost',
-          always: { guard: ({ context }) => context.route.container === null, target: 'forgetting' },
+          always: { guard: ({ context }) => context.route.container === null, target: 'clearingHostnames' },
         },
-        forgetting: {
+        clearingHostnames: {
           invoke: {
             id: 'clearNames',
             src: 'clearNames',
             input: ({ context }) => ({ names: emptyNames(context.size) }),
-            onDone: { target: '#cluster.serving.membership.forming', actions: ['forgetMembers', 'broadcast'] },
-            onError: { target: 'forgettingAgain', actions: reportWriteError('cleared hostnames') },
+            onDone: { target: '#cluster.managing.membership.bootstrapping', actions: ['forgetMembers', 'broadcast'] },
+            onError: { target: 'retryingClear', actions: reportWriteError('cleared hostnames') },
           },
-          after: { storeMs: { target: 'forgettingAgain', actions: reportWriteTimeout('cleared hostnames') } },
+          after: { storeMs: { target: 'retryingClear', actions: reportWriteTimeout('cleared hostnames') } },
         },
-        forgettingAgain: retryState('closing'),
+        retryingClear: retryState('closingRoute'),
       },
     },
   },

@@ -4,34 +4,34 @@ import { clusterLabels as labels } from '../shared/labels.ts';
 import { chart } from './chart.ts';
 
 export const placement = chart.createStateConfig({
-  initial: 'enough',
+  initial: 'allPlaced',
   states: {
-    enough: {
+    allPlaced: {
       meta: labels.enough,
       always: [
-        { guard: 'hasShortage', target: 'tooFewResources' },
-        { guard: and(['hasContainerToLaunch', 'isFailingOver']), target: 'lettingJupyterMove' },
-        { guard: 'hasContainerToLaunch', target: 'seekingOffers' },
+        { guard: 'hasShortage', target: 'awaitingResources' },
+        { guard: and(['hasContainerToLaunch', 'isFailingOver']), target: 'awaitingFailover' },
+        { guard: 'hasContainerToLaunch', target: 'awaitingOffers' },
       ],
     },
-    lettingJupyterMove: {
+    awaitingFailover: {
       meta: labels.jupyterFirst,
       description: 'Delays the replacement briefly, to leave the CPU to the starting Jupyter and its kernels.',
-      always: { guard: or(['hasShortage', not('hasContainerToLaunch')]), target: 'enough' },
-      after: { launchWaitMs: 'seekingOffers' },
+      always: { guard: or(['hasShortage', not('hasContainerToLaunch')]), target: 'allPlaced' },
+      after: { launchWaitMs: 'awaitingOffers' },
     },
-    seekingOffers: {
+    awaitingOffers: {
       meta: labels.seekingOffers,
       entry: 'reviveOffers',
-      always: { guard: or(['hasShortage', not('hasContainerToLaunch')]), target: 'enough' },
-      after: { reviveEveryMs: { target: 'seekingOffers', reenter: true } },
+      always: { guard: or(['hasShortage', not('hasContainerToLaunch')]), target: 'allPlaced' },
+      after: { reviveEveryMs: { target: 'awaitingOffers', reenter: true } },
     },
-    tooFewResources: {
+    awaitingResources: {
       meta: labels.tooFewResources,
       description: 'Offers may still be suppressed, so they are revived periodically.',
       entry: 'reviveOffers',
-      always: { guard: not('hasShortage'), target: 'enough' },
-      after: { reviveEveryMs: { target: 'tooFewResources', reenter: true } },
+      always: { guard: not('hasShortage'), target: 'allPlaced' },
+      after: { reviveEveryMs: { target: 'awaitingResources', reenter: true } },
     },
   },
 });

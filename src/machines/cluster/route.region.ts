@@ -4,24 +4,24 @@ import { clusterLabels as labels } from '../shared/labels.ts';
 import { withEvent } from '../shared/params.ts';
 import { chart, leadershipActions } from './chart.ts';
 
-export const service = chart.createStateConfig({
-  initial: 'withdrawn',
+export const route = chart.createStateConfig({
+  initial: 'closed',
   on: {
-    'service.exposed': { target: '.exposed', actions: [withEvent('noteRouteOpen'), 'shareRoute', ...leadershipActions] },
-    'service.withdrawn': { target: '.withdrawn', actions: [withEvent('noteRouteClosed'), 'shareRoute', ...leadershipActions] },
+    'service.exposed': { target: '.open', actions: [withEvent('noteRouteOpen'), 'shareRoute', ...leadershipActions] },
+    'service.withdrawn': { target: '.closed', actions: [withEvent('noteRouteClosed'), 'shareRoute', ...leadershipActions] },
   },
   states: {
-    withdrawn: { meta: labels.withdrawn },
-    exposed: {
+    closed: { meta: labels.withdrawn },
+    open: {
       tags: 'jupyterServing',
       meta: labels.exposed,
       on: {
         'service.silent': {
-          target: 'silent',
+          target: 'jupyterUnresponsive',
           actions: { type: 'report', params: ({ event }) => createEvent('jupyter.unresponsive', { taskId: event.taskId }) },
         },
       },
     },
-    silent: { tags: 'jupyterUnresponsive', meta: labels.silent },
+    jupyterUnresponsive: { tags: 'jupyterUnresponsive', meta: labels.silent },
   },
 });

@@ -16,12 +16,12 @@ export const session = chart.createStateConfig({
       meta: labels.subscribing,
       on: {
         'session.subscribed': {
-          target: 'recording',
+          target: 'savingFrameworkId',
           actions: assign({ frameworkId: ({ event }) => event.frameworkId }),
         },
       },
     },
-    recording: {
+    savingFrameworkId: {
       meta: labels.recording,
       description: 'The framework id is stored before anything is launched under it.',
       invoke: {
@@ -40,42 +40,42 @@ export const session = chart.createStateConfig({
             },
           ],
         },
-        onError: { target: 'recordingAgain', actions: reportWriteError('framework id') },
+        onError: { target: 'retryingSave', actions: reportWriteError('framework id') },
       },
-      after: { storeMs: { target: 'recordingAgain', actions: reportWriteTimeout('framework id') } },
+      after: { storeMs: { target: 'retryingSave', actions: reportWriteTimeout('framework id') } },
       on: { 'offers.received': { actions: withEvent('holdOffers') } },
     },
-    removed: {
+    frameworkRemoved: {
       meta: labels.removed,
       description:
         'Mesos removed the framework. The new id is stored only after the executor shutdown period, so that a daemon that takes over ' +
         'does not assume that the old tasks are gone.',
-      initial: 'unsubscribed',
+      initial: 'resubscribing',
       on: {
-        'session.lost': { target: '.unsubscribed', actions: dropAllOffers },
+        'session.lost': { target: '.resubscribing', actions: dropAllOffers },
         'service.exposed': { actions: withEvent('closeLateRoute') },
         'offers.received': { actions: withEvent('holdOffers') },
       },
       states: {
-        unsubscribed: {
+        resubscribing: {
           on: {
             'session.subscribed': {
-              target: 'subscribed',
+              target: 'awaitingTaskShutdown',
               actions: assign({ frameworkId: ({ event }) => event.frameworkId }),
             },
           },
         },
-        subscribed: {},
+        awaitingTaskShutdown: {},
       },
       after: {
         executorShutdownMs: [
-          { guard: stateIn({ serving: { session: { removed: 'subscribed' } } }), target: 'recording' },
+          { guard: stateIn({ managing: { session: { frameworkRemoved: 'awaitingTaskShutdown' } } }), target: 'savingFrameworkId' },
           { target: 'subscribing' },
         ],
       },
     },
-    recordingAgain: {
-      ...retryState('recording', labels.recording),
+    retryingSave: {
+      ...retryState('savingFrameworkId', labels.recording),
       on: { 'offers.received': { actions: withEvent('holdOffers') } },
     },
     subscribed: {
@@ -84,7 +84,7 @@ export const session = chart.createStateConfig({
       after: { reconcileEveryMs: { target: 'subscribed', reenter: true, actions: 'reconcileImplicitly' } },
       on: {
         'offers.received': { actions: [withEvent('placeOffers'), 'updateRollout'] },
-        'session.subscribed': { target: 'recording', actions: assign({ frameworkId: ({ event }) => event.frameworkId }) },
+        'session.subscribed': { target: 'savingFrameworkId', actions: assign({ frameworkId: ({ event }) => event.frameworkId }) },
       },
     },
   },
@@ -94,7 +94,7 @@ export const session = chart.createStateConfig({
       actions: [dropAllOffers, { type: 'report', params: ({ event }) => createEvent('mesos.disconnected', { reason: event.why }) }],
     },
     'session.removed': {
-      target: '.removed',
+      target: '.frameworkRemoved',
       actions: [
         dropAllOffers,
         withEvent('stopWithFramework'),

@@ -9,22 +9,22 @@ export const tearingDown = chart.createStateConfig({
   tags: 'tearingDown',
   meta: labels.tearingDown,
   description: 'Requested by `down`: stops all repairs, tears down the framework and its tasks, then deletes their records.',
-  initial: 'asking',
+  initial: 'removingFramework',
   states: {
-    asking: {
+    removingFramework: {
       invoke: {
         id: 'tearDown',
         src: 'tearDown',
         input: ({ context }) => ({ frameworkId: context.frameworkId }),
         onDone: '#cluster.tornDown',
-        onError: { target: 'askingAgain', actions: reportError('mesos.teardown_failed') },
+        onError: { target: 'retryingRemoval', actions: reportError('mesos.teardown_failed') },
       },
     },
-    askingAgain: retryState('asking'),
+    retryingRemoval: retryState('removingFramework'),
   },
   after: {
     cleanUpMs: {
-      target: 'notTornDown',
+      target: 'teardownFailed',
       actions: { type: 'report', params: createEvent('mesos.teardown_abandoned', {}) },
     },
   },

@@ -25,7 +25,7 @@ const abandonUnconfirmed = {
 } as const;
 
 const launchTimedOut = {
-  target: '#condemned',
+  target: '#evicting',
   actions: { type: 'noteReason', params: { why: `Mesos did not start it within ${limits.launchMs / 1_000} s` } },
 } as const;
 
@@ -39,9 +39,9 @@ export const containerMachine = container.createMachine({
     'load.changed': { actions: assign({ isOverloaded: ({ event }) => event.isOverloaded }) },
   },
   states: {
-    deciding: { always: [{ guard: 'isAdopted', target: 'adopting' }, { target: 'wanted' }] },
+    deciding: { always: [{ guard: 'isAdopted', target: 'adopting' }, { target: 'awaitingOffer' }] },
 
-    wanted: {
+    awaitingOffer: {
       meta: labels.wanted,
       entry: { type: 'notifyPhase', params: { phase: 'wanted' } },
       on: {
@@ -67,26 +67,26 @@ export const containerMachine = container.createMachine({
         input: ({ context }) => ({ intent: intentOf(context) }),
         onDone: 'launching',
         onError: {
-          target: 'wantedAgain',
+          target: 'retryingOffer',
           actions: [reportTaskError('container.record_failed'), 'returnOffer', assign({ offer: null, agentId: null, hostname: null })],
         },
       },
       after: {
         storeMs: {
-          target: 'wantedAgain',
+          target: 'retryingOffer',
           actions: [reportTaskTimeout('container.record_failed'), 'returnOffer', assign({ offer: null, agentId: null, hostname: null })],
         },
       },
       on: {
         'offer.void': {
           guard: withEvent('isOfferVoid'),
-          target: 'wantedAgain',
+          target: 'retryingOffer',
           actions: assign({ offer: null, agentId: null, hostname: null }),
         },
       },
     },
-    wantedAgain: {
-      ...retryState('wanted', labels.offered),
+    retryingOffer: {
+      ...retryState('awaitingOffer', labels.offered),
       description: 'Limits the retry rate if the store fails immediately.',
       entry: { type: 'notifyPhase', params: { phase: 'launching' } },
     },
@@ -109,19 +109,19 @@ export const containerMachine = container.createMachine({
             id: 'launch',
             src: 'launch',
             input: ({ context }) => ({ intent: intentOf(context), offer: required(context.offer, 'an offer') }),
-            onDone: 'accepted',
-            onError: { target: 'doubtful', actions: reportTaskError('container.launch_uncertain') },
+            onDone: 'awaitingTask',
+            onError: { target: 'unconfirmed', actions: reportTaskError('container.launch_uncertain') },
           },
         },
         // Ignore TASK_UNKNOWN here: it may answer a reconciliation from before the ACCEPT. The launch deadline catches a task that is
         // really lost.
-        accepted: {},
-        late: {
+        awaitingTask: {},
+        overdue: {
           description: 'The deadline has passed on an overloaded host, where another launch would be just as slow.',
           entry: 'reconcileTask',
           always: { guard: not('isOverloaded'), ...launchTimedOut },
         },
-        doubtful: {
+        unconfirmed: {
           meta: labels.doubtful,
           description: "A failed ACCEPT may still have arrived. Only the task's status settles it.",
           entry: 'reconcileTask',
@@ -135,7 +135,7 @@ export const containerMachine = container.createMachine({
               },
             ],
           },
-          after: { adoptMs: { target: 'doubtful', reenter: true } },
+          after: { adoptMs: { target: 'unconfirmed', reenter: true } },
         },
       },
       on: {
@@ -143,10 +143,10 @@ export const containerMachine = container.createMachine({
           { guard: withEvent('isRunning'), target: 'alive', actions: withEvent('noteRunning') },
           { guard: withEvent('isTerminalOrUnreachable'), target: 'lost', actions: withEvent('noteTaskReason') },
         ],
-        'framework.removed': { target: 'ending', actions: withEvent('noteReason') },
-        condemn: { target: '#condemned', actions: withEvent('noteReason') },
+        'framework.removed': { target: 'stoppingWithFramework', actions: withEvent('noteReason') },
+        condemn: { target: '#evicting', actions: withEvent('noteReason') },
       },
-      after: { launchMs: [{ guard: 'isOverloaded', target: '.late' }, launchTimedOut] },
+      after: { launchMs: [{ guard: 'isOverloaded', target: '.overdue' }, launchTimedOut] },
     },
 
     adopting: {
@@ -168,15 +168,15 @@ export const containerMachine = container.createMachine({
               { type: 'report', params: ({ context }) => createEvent('container.adopted', { taskId: context.taskId }) },
             ],
           },
-          { guard: withEvent('isMemberUnreachable'), target: 'outOfReach', actions: withEvent('noteTaskReason') },
+          { guard: withEvent('isMemberUnreachable'), target: 'unreachable', actions: withEvent('noteTaskReason') },
           {
             guard: withEvent('isTerminalUnreachableOrUnknown'),
             target: 'lost',
             actions: [withEvent('noteTaskReason'), 'forgetUntriedSpec'],
           },
         ],
-        'framework.removed': { target: 'ending', actions: withEvent('noteReason') },
-        condemn: { target: '#condemned', actions: withEvent('noteReason') },
+        'framework.removed': { target: 'stoppingWithFramework', actions: withEvent('noteReason') },
+        condemn: { target: '#evicting', actions: withEvent('noteReason') },
       },
       after: {
         // The reconciliation request or its response was lost. That says nothing about the task, so ask again.
@@ -199,11 +199,11 @@ export const containerMachine = container.createMachine({
       },
       on: {
         'task.changed': [
-          { guard: withEvent('isMemberUnreachable'), target: 'outOfReach', actions: withEvent('noteTaskReason') },
+          { guard: withEvent('isMemberUnreachable'), target: 'unreachable', actions: withEvent('noteTaskReason') },
           { guard: withEvent('isTerminalUnreachableOrUnknown'), target: 'lost', actions: withEvent('noteTaskReason') },
         ],
-        'framework.removed': { target: 'ending', actions: withEvent('noteReason') },
-        condemn: { target: '#condemned', actions: withEvent('noteReason') },
+        'framework.removed': { target: 'stoppingWithFramework', actions: withEvent('noteReason') },
+        condemn: { target: '#evicting', actions: withEvent('noteReason') },
         'node.silent': { actions: withEvent('reportUnresponsive') },
         'service.died': [
           { guard: withEvent('isRequestedExit') },
@@ -246,27 +246,27 @@ export const containerMachine = container.createMachine({
               keepsJupyter: context.keepsJupyter,
             }),
             onDone: {
-              target: 'pinned',
+              target: 'savingHostKey',
               // Provisioning has stopped any stray Jupyter. This daemon starts all later ones, so provisioning again must not stop them.
               actions: assign({ hostKeyFingerprint: ({ event }) => event.output.hostKeyFingerprint, keepsJupyter: true, why: '' }),
             },
             onError: {
-              target: 'provisioningAgain',
+              target: 'retryingProvision',
               actions: [assign({ why: ({ event }) => reasonOf(event.error) }), reportTaskError('container.provision_failed')],
             },
           },
           after: {
             provisionMs: {
-              target: 'provisioningAgain',
+              target: 'retryingProvision',
               actions: [assign({ why: 'SSH setup timed out' }), reportTaskTimeout('container.provision_failed')],
             },
           },
         },
-        provisioningAgain: {
+        retryingProvision: {
           entry: 'discountOverloadedAttempt',
-          ...retryState([{ guard: 'canRetry', target: 'provisioning' }, { target: '#condemned' }], labels.provisioning),
+          ...retryState([{ guard: 'canRetry', target: 'provisioning' }, { target: '#evicting' }], labels.provisioning),
         },
-        pinned: {
+        savingHostKey: {
           meta: labels.pinned,
           description: 'Address and host key are stored before the container joins etcd.',
           invoke: {
@@ -274,12 +274,12 @@ export const containerMachine = container.createMachine({
             src: 'recordIntent',
             input: ({ context }) => ({ intent: intentOf(context) }),
             onDone: 'joiningEtcd',
-            onError: { target: 'pinnedAgain', actions: reportTaskError('container.record_failed') },
+            onError: { target: 'retryingSave', actions: reportTaskError('container.record_failed') },
           },
-          after: { storeMs: { target: 'pinnedAgain', actions: reportTaskTimeout('container.record_failed') } },
+          after: { storeMs: { target: 'retryingSave', actions: reportTaskTimeout('container.record_failed') } },
         },
-        pinnedAgain: {
-          ...retryState('pinned', labels.pinned),
+        retryingSave: {
+          ...retryState('savingHostKey', labels.pinned),
           description: 'Store failures are retried indefinitely and do not count against the container.',
         },
 
@@ -288,9 +288,9 @@ export const containerMachine = container.createMachine({
           entry: [assign({ attempts: 0 }), { type: 'notifyPhase', params: { phase: 'joining' } }],
           on: { 'member.joined': 'member' },
           states: {
-            deciding: { always: [{ guard: 'hasJoinedBefore', target: 'catchingUp' }, { target: 'waitingForTurn' }] },
-            waitingForTurn: { meta: labels.waitingForTurn, on: { 'etcd.start': { target: 'recording', actions: withEvent('noteStart') } } },
-            recording: {
+            deciding: { always: [{ guard: 'hasJoinedBefore', target: 'catchingUp' }, { target: 'awaitingTurn' }] },
+            awaitingTurn: { meta: labels.waitingForTurn, on: { 'etcd.start': { target: 'savingStart', actions: withEvent('noteStart') } } },
+            savingStart: {
               meta: labels.recordingStart,
               // Report `etcdStarted` before starting etcd, because a member may be running here from now on.
               entry: [assign({ etcdStarted: true }), { type: 'notifyPhase', params: { phase: 'joining' } }],
@@ -298,18 +298,18 @@ export const containerMachine = container.createMachine({
                 id: 'recordStart',
                 src: 'recordIntent',
                 input: ({ context }) => ({ intent: intentOf(context) }),
-                onDone: 'starting',
-                onError: { target: 'recordingAgain', actions: reportTaskError('container.record_failed') },
+                onDone: 'startingEtcd',
+                onError: { target: 'retryingSave', actions: reportTaskError('container.record_failed') },
               },
-              after: { storeMs: { target: 'recordingAgain', actions: reportTaskTimeout('container.record_failed') } },
+              after: { storeMs: { target: 'retryingSave', actions: reportTaskTimeout('container.record_failed') } },
               on: { 'etcd.start': { actions: withEvent('noteStart') } },
             },
-            recordingAgain: {
-              ...retryState('recording', labels.recordingStart),
+            retryingSave: {
+              ...retryState('savingStart', labels.recordingStart),
               description: 'Keeps the start command, which an initial member receives only once.',
               on: { 'etcd.start': { actions: withEvent('noteStart') } },
             },
-            starting: {
+            startingEtcd: {
               meta: labels.startingEtcd,
               entry: 'countAttempt',
               invoke: {
@@ -326,30 +326,30 @@ export const containerMachine = container.createMachine({
                   actions: [assign({ attempts: 0, why: '' }), { type: 'notifyPhase', params: { phase: 'joining' } }],
                 },
                 onError: {
-                  target: 'startingAgain',
+                  target: 'retryingStart',
                   actions: [assign({ why: ({ event }) => reasonOf(event.error) }), reportTaskError('member.start_failed')],
                 },
               },
               after: {
                 startEtcdMs: {
-                  target: 'startingAgain',
+                  target: 'retryingStart',
                   actions: [assign({ why: 'etcd did not start in time' }), reportTaskTimeout('member.start_failed')],
                 },
               },
             },
-            startingAgain: {
+            retryingStart: {
               entry: 'discountOverloadedAttempt',
-              ...retryState([{ guard: 'canRetry', target: 'starting' }, { target: '#condemned' }], labels.startingEtcd),
+              ...retryState([{ guard: 'canRetry', target: 'startingEtcd' }, { target: '#evicting' }], labels.startingEtcd),
             },
             catchingUp: {
               meta: labels.catchingUp,
               // A new daemon may repeat the start command. Starting etcd is idempotent.
-              on: { 'etcd.start': { target: 'starting', actions: withEvent('noteStart') } },
+              on: { 'etcd.start': { target: 'startingEtcd', actions: withEvent('noteStart') } },
               after: {
                 joinMs: [
                   { guard: 'isOverloaded', target: 'catchingUp', reenter: true },
                   {
-                    target: '#condemned',
+                    target: '#evicting',
                     actions: assign({ why: `its etcd member did not become a voter within ${limits.joinMs / 1_000} s` }),
                   },
                 ],
@@ -383,8 +383,8 @@ export const containerMachine = container.createMachine({
       },
     },
 
-    condemned: {
-      id: 'condemned',
+    evicting: {
+      id: 'evicting',
       entry: [
         assign({ attempts: 0 }),
         {
@@ -392,10 +392,10 @@ export const containerMachine = container.createMachine({
           params: ({ context }) => createEvent('container.evicting', { taskId: context.taskId, cause: context.cause, reason: context.why }),
         },
       ],
-      initial: 'waiting',
-      on: { 'framework.removed': { target: 'ending', actions: withEvent('noteReason') } },
+      initial: 'awaitingQuorum',
+      on: { 'framework.removed': { target: 'stoppingWithFramework', actions: withEvent('noteReason') } },
       states: {
-        waiting: {
+        awaitingQuorum: {
           meta: labels.condemned,
           description: 'A member is killed or abandoned only while the others form a quorum.',
           entry: { type: 'notifyPhase', params: { phase: 'condemned' } },
@@ -408,7 +408,7 @@ export const containerMachine = container.createMachine({
             'task.changed': { guard: withEvent('isTerminal'), target: '#container.lost' },
           },
           // Mesos sends no update for a task that exited while it was unreachable, or after its framework was removed.
-          after: { reconcileTaskMs: { target: 'waiting', reenter: true, actions: 'reconcileTask' } },
+          after: { reconcileTaskMs: { target: 'awaitingQuorum', reenter: true, actions: 'reconcileTask' } },
         },
         killing: {
           meta: labels.killing,
@@ -437,7 +437,7 @@ export const containerMachine = container.createMachine({
             'kill.unconfirmed': abandonUnconfirmed,
           },
           // Other members may have died meanwhile, so the cluster must authorize each KILL again.
-          after: { killMs: 'waiting' },
+          after: { killMs: 'awaitingQuorum' },
         },
       },
     },
@@ -448,16 +448,16 @@ export const containerMachine = container.createMachine({
       entry: { type: 'notifyPhase', params: { phase: 'abandoned' } },
       on: {
         'task.changed': [
-          { guard: withEvent('isRunning'), target: 'condemned' },
+          { guard: withEvent('isRunning'), target: 'evicting' },
           { guard: withEvent('isTerminal'), target: 'lost', actions: withEvent('noteTaskReason') },
         ],
-        'framework.removed': { target: 'ending', actions: withEvent('noteReason') },
+        'framework.removed': { target: 'stoppingWithFramework', actions: withEvent('noteReason') },
       },
-      initial: 'waiting',
+      initial: 'awaitingMemberRemoval',
       states: {
-        waiting: {
+        awaitingMemberRemoval: {
           on: { 'member.removed': 'fencing' },
-          after: { reconcileTaskMs: { target: 'waiting', reenter: true, actions: 'reconcileTask' } },
+          after: { reconcileTaskMs: { target: 'awaitingMemberRemoval', reenter: true, actions: 'reconcileTask' } },
         },
         fencing: {
           meta: labels.fencing,
@@ -471,15 +471,15 @@ export const containerMachine = container.createMachine({
       onDone: 'lost',
     },
 
-    ending: {
+    stoppingWithFramework: {
       meta: labels.ending,
       description:
         'Mesos removed the framework. A running task is reported as unknown until its executor shuts down, so updates are ignored.',
       entry: { type: 'notifyPhase', params: { phase: 'ending' } },
-      after: { executorShutdownMs: { target: 'outOfReach', actions: 'reconcileTask' } },
+      after: { executorShutdownMs: { target: 'unreachable', actions: 'reconcileTask' } },
     },
 
-    outOfReach: {
+    unreachable: {
       meta: labels.outOfReach,
       description: 'Its state is unknown to Mesos. It stays a member while its etcd responds; otherwise etcd removes it first.',
       entry: [
@@ -501,15 +501,15 @@ export const containerMachine = container.createMachine({
           { guard: withEvent('isMemberUnreachable') },
           { guard: withEvent('isTerminalUnreachableOrUnknown'), target: 'lost', actions: withEvent('noteTaskReason') },
         ],
-        'framework.removed': { target: 'ending', actions: withEvent('noteReason') },
-        condemn: { target: '#condemned', actions: withEvent('noteReason') },
+        'framework.removed': { target: 'stoppingWithFramework', actions: withEvent('noteReason') },
+        condemn: { target: '#evicting', actions: withEvent('noteReason') },
       },
-      initial: 'waiting',
+      initial: 'awaitingMemberRemoval',
       states: {
-        waiting: {
+        awaitingMemberRemoval: {
           on: { 'member.removed': 'fencing' },
           // Mesos does not repeat a status update, and the last one to arrive may be stale, so the task is reconciled.
-          after: { reconcileTaskMs: { target: 'waiting', reenter: true, actions: 'reconcileTask' } },
+          after: { reconcileTaskMs: { target: 'awaitingMemberRemoval', reenter: true, actions: 'reconcileTask' } },
         },
         fencing: {
           meta: labels.fencing,
@@ -519,7 +519,7 @@ export const containerMachine = container.createMachine({
         },
         fenced: { type: 'final' },
       },
-      onDone: { target: '#condemned', actions: assign({ etcdStarted: false }) },
+      onDone: { target: '#evicting', actions: assign({ etcdStarted: false }) },
     },
 
     lost: {
@@ -545,15 +545,15 @@ export const containerMachine = container.createMachine({
           containerId: context.containerId,
         }),
         onDone: [
-          { guard: 'hasFailedBefore', target: 'holdingBack' },
-          { target: 'wanted', actions: 'startNextIncarnation' },
+          { guard: 'hasFailedBefore', target: 'backingOff' },
+          { target: 'awaitingOffer', actions: 'startNextIncarnation' },
         ],
-        onError: { target: 'replacingAgain', actions: reportTaskError('container.cleanup_failed') },
+        onError: { target: 'retryingCleanup', actions: reportTaskError('container.cleanup_failed') },
       },
-      after: { cleanUpMs: { target: 'replacingAgain', actions: reportTaskTimeout('container.cleanup_failed') } },
+      after: { cleanUpMs: { target: 'retryingCleanup', actions: reportTaskTimeout('container.cleanup_failed') } },
     },
-    replacingAgain: retryState('replacing', labels.replacing),
-    holdingBack: {
+    retryingCleanup: retryState('replacing', labels.replacing),
+    backingOff: {
       meta: labels.holdingBack,
       description: 'Backs off after repeated launch failures.',
       entry: {
@@ -565,7 +565,7 @@ export const containerMachine = container.createMachine({
             retrySeconds: relaunchBackoffMs(context) / 1_000,
           }),
       },
-      after: { relaunchBackoff: { target: 'wanted', actions: 'startNextIncarnation' } },
+      after: { relaunchBackoff: { target: 'awaitingOffer', actions: 'startNextIncarnation' } },
     },
   },
 });

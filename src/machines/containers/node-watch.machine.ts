@@ -69,73 +69,73 @@ export const nodeWatchMachine = setup({
             id: 'followReports',
             src: 'followReports',
             input: ({ context }) => ({ node: context.node }),
-            onError: 'followingAgain',
+            onError: 'reconnecting',
           },
           on: {
             'service.died': { actions: withEvent('forward') },
             'kernel.ended': { actions: withEvent('forward') },
             'kernels.listed': { actions: withEvent('forward') },
-            'connection.lost': 'followingAgain',
+            'connection.lost': 'reconnecting',
           },
         },
-        followingAgain: retryState('following', labels.followingAgain),
+        reconnecting: retryState('following', labels.followingAgain),
       },
     },
-    care: {
+    healthCheck: {
       meta: labels.caring,
-      initial: 'pausing',
+      initial: 'awaitingNextCheck',
       on: {
         // Changing state cancels a health check that began with the old `mayServe`.
-        'jupyter.allowed': { target: '.pausing', actions: assign({ mayServe: true }) },
+        'jupyter.allowed': { target: '.awaitingNextCheck', actions: assign({ mayServe: true }) },
         // The next check starts a standby Jupyter. Delay it briefly, because the Jupyter that takes over needs the CPU first.
-        'jupyter.forbidden': { target: '.pausingBriefly', actions: assign({ mayServe: false }) },
+        'jupyter.forbidden': { target: '.awaitingEarlyCheck', actions: assign({ mayServe: false }) },
       },
       states: {
-        pausing: { after: { healthCheckEveryMs: 'tending' } },
-        pausingBriefly: { after: { healthCheckRetryMs: 'tending' } },
-        tending: {
+        awaitingNextCheck: { after: { healthCheckEveryMs: 'checking' } },
+        awaitingEarlyCheck: { after: { healthCheckRetryMs: 'checking' } },
+        checking: {
           invoke: {
             id: 'checkHealth',
             src: 'checkHealth',
             input: ({ context }) => ({ node: context.node, mayServe: context.mayServe }),
             onDone: {
-              target: 'pausing',
+              target: 'awaitingNextCheck',
               actions: [assign({ failures: 0 }), raise(({ event }) => ({ type: 'tended', ...event.output }))],
             },
             onError: [
               {
                 guard: 'hasReachedFailureLimit',
-                target: 'pausing',
+                target: 'awaitingNextCheck',
                 actions: ['noteFailure', { type: 'notifyUnresponsive', params: ({ event }) => ({ why: reasonOf(event.error) }) }],
               },
-              { target: 'pausingBriefly', actions: 'noteFailure' },
+              { target: 'awaitingEarlyCheck', actions: 'noteFailure' },
             ],
           },
           after: {
             healthCheckTimeoutMs: [
               {
                 guard: 'hasReachedFailureLimit',
-                target: 'pausing',
+                target: 'awaitingNextCheck',
                 actions: ['noteFailure', { type: 'notifyUnresponsive', params: { why: 'it does not answer in time' } }],
               },
-              { target: 'pausingBriefly', actions: 'noteFailure' },
+              { target: 'awaitingEarlyCheck', actions: 'noteFailure' },
             ],
           },
         },
       },
     },
     cpu: {
-      initial: 'enough',
+      initial: 'sufficient',
       states: {
-        enough: {
+        sufficient: {
           meta: labels.enough,
-          on: { tended: { guard: withEvent('isStarved'), target: 'short', actions: { type: 'notifyCpuWait', params: waitOf } } },
+          on: { tended: { guard: withEvent('isStarved'), target: 'starved', actions: { type: 'notifyCpuWait', params: waitOf } } },
         },
-        short: {
+        starved: {
           meta: labels.short,
           on: {
             tended: [
-              { guard: withEvent('hasRecovered'), target: 'enough', actions: { type: 'notifyCpuWait', params: { waitMsPerS: null } } },
+              { guard: withEvent('hasRecovered'), target: 'sufficient', actions: { type: 'notifyCpuWait', params: { waitMsPerS: null } } },
               { actions: { type: 'notifyCpuWait', params: waitOf } },
             ],
           },

@@ -164,9 +164,9 @@ const noteStatuses = withEvent('noteStatuses');
 /** The polling loop that `electing` and `settled` share. Each invocation polls up to `maxPolls` times, until a status changes. */
 const polling = (state: 'electing' | 'settled', maxPolls: number) =>
   machineSetup.createStateConfig({
-    initial: 'asking',
+    initial: 'pollingMembers',
     states: {
-      asking: {
+      pollingMembers: {
         invoke: {
           id: 'readStatuses',
           src: 'readStatuses',
@@ -188,8 +188,8 @@ const polling = (state: 'electing' | 'settled', maxPolls: number) =>
               reenter: true,
               actions: [noteStatuses, 'notifyHealthy', 'noteLeader'],
             },
-            { guard: withEvent('isPollUnchanged'), target: 'pausing', actions: noteStatuses },
-            { guard: withEvent('isSameLeader'), target: 'pausing', actions: [noteStatuses, 'notifyHealthy'] },
+            { guard: withEvent('isPollUnchanged'), target: 'awaitingNextPoll', actions: noteStatuses },
+            { guard: withEvent('isSameLeader'), target: 'awaitingNextPoll', actions: [noteStatuses, 'notifyHealthy'] },
             // This result may cover only a majority, so `healthy` is left to the next poll, which waits for all members.
             {
               guard: withEvent('hasLeader'),
@@ -199,18 +199,18 @@ const polling = (state: 'electing' | 'settled', maxPolls: number) =>
             },
             { target: '#electing', reenter: true, actions: [noteStatuses, 'notifyHealthy', 'noteLeader', 'notifyLeaderLost'] },
           ],
-          onError: { target: 'pausing' },
+          onError: { target: 'awaitingNextPoll' },
         },
-        after: { [`${state}ReadMs`]: 'pausing' },
+        after: { [`${state}ReadMs`]: 'awaitingNextPoll' },
       },
-      pausing: { after: { [`${state}PollMs`]: 'asking' } },
+      awaitingNextPoll: { after: { [`${state}PollMs`]: 'pollingMembers' } },
     },
     on: {
       'members.changed': [
         // This applies in `electing` too, because a poll may miss the leader before its death is reported.
         { guard: 'canCallElection', target: '#callingElection', actions: 'noteMembers' },
         // Restart the poll in flight, which may be waiting for a member that has died.
-        { guard: 'hasOtherMembers', target: '.asking', actions: 'noteMembers' },
+        { guard: 'hasOtherMembers', target: '.pollingMembers', actions: 'noteMembers' },
         { actions: 'noteMembers' },
       ],
     },
@@ -228,9 +228,9 @@ export const leaderWatchMachine = machineSetup.createMachine({
     healthy: [],
     oldestFirst: [],
   },
-  initial: 'unknown',
+  initial: 'awaitingMembers',
   states: {
-    unknown: {
+    awaitingMembers: {
       meta: labels.unknown,
       description: 'No etcd member is known yet.',
       on: { 'members.changed': { target: 'electing', actions: 'noteMembers' } },

@@ -47,7 +47,7 @@ interface MembershipContext {
 /** A step alternates with its refusals, so several events must be remembered. */
 const rememberedEvents = 4;
 
-const relistOnChange = { 'members.wanted': { target: 'listing', actions: withEvent('noteWanted') } };
+const relistOnChange = { 'members.wanted': { target: 'listingMembers', actions: withEvent('noteWanted') } };
 
 export const membershipMachine = setup({
   types: {
@@ -150,15 +150,15 @@ export const membershipMachine = setup({
     'members.dead': { target: '.forming', actions: 'forgetCluster' },
   },
   states: {
-    deciding: { always: [{ guard: 'isFormed', target: 'listing' }, { target: 'forming' }] },
+    deciding: { always: [{ guard: 'isFormed', target: 'listingMembers' }, { target: 'forming' }] },
 
     forming: {
-      initial: 'waitingForAll',
+      initial: 'awaitingInitialMembers',
       states: {
-        waitingForAll: {
+        awaitingInitialMembers: {
           meta: labels.waitingForAll,
           always: [
-            { guard: 'hasHealthyQuorum', target: '#membership.listing', actions: assign({ formed: true }) },
+            { guard: 'hasHealthyQuorum', target: '#membership.listingMembers', actions: assign({ formed: true }) },
             { guard: 'canForm', target: 'bootstrapping' },
           ],
           on: {
@@ -166,17 +166,17 @@ export const membershipMachine = setup({
               // The cluster has had a leader, so an earlier daemon bootstrapped it, even if too few members are known to be healthy yet.
               {
                 guard: ({ event }) => event.formed,
-                target: '#membership.listing',
+                target: '#membership.listingMembers',
                 actions: [withEvent('noteWanted'), assign({ formed: true })],
               },
-              { actions: withEvent('noteWanted'), target: 'waitingForAll', reenter: true },
+              { actions: withEvent('noteWanted'), target: 'awaitingInitialMembers', reenter: true },
             ],
           },
         },
-        failed: {
+        retryingBootstrap: {
           meta: labels.waitingForAll,
           description: 'Limits the relaunch rate if initial members keep dying.',
-          after: { bootstrapRetryMs: 'waitingForAll' },
+          after: { bootstrapRetryMs: 'awaitingInitialMembers' },
         },
         bootstrapping: {
           meta: labels.bootstrapping,
@@ -193,39 +193,39 @@ export const membershipMachine = setup({
                 guard: ({ context, event }) =>
                   remaining(context, event.wanted).length < context.size &&
                   (event.formed || remaining(context, event.wanted).filter(({ healthy }) => healthy).length >= quorum(context.size)),
-                target: '#membership.listing',
+                target: '#membership.listingMembers',
                 actions: [withEvent('noteWanted'), assign({ formed: true })],
               },
               {
                 // Too few initial members are left for an election, so the bootstrap starts again. A quorum is kept: it may have elected a
                 // leader and accepted writes since the last poll.
                 guard: ({ context, event }) => remaining(context, event.wanted).length < quorum(context.size),
-                target: 'failed',
+                target: 'retryingBootstrap',
                 actions: ['notifyFormationFailed', withEvent('noteWanted')],
               },
               {
                 guard: ({ event }) => event.wanted.every((container) => container.healthy),
-                target: '#membership.listing',
+                target: '#membership.listingMembers',
                 actions: [withEvent('noteWanted'), assign({ formed: true })],
               },
               { actions: withEvent('noteWanted') },
             ],
           },
           // One initial member may have been started for a different cluster. Proceed with a quorum: the member list will reveal it.
-          after: { startEtcdMs: { guard: 'hasHealthyQuorum', target: '#membership.listing', actions: assign({ formed: true }) } },
+          after: { startEtcdMs: { guard: 'hasHealthyQuorum', target: '#membership.listingMembers', actions: assign({ formed: true }) } },
         },
       },
     },
 
-    listing: {
+    listingMembers: {
       meta: labels.listing,
       invoke: {
         id: 'listMembers',
         src: 'listMembers',
         input: ({ context }) => ({ endpoints: context.endpoints }),
-        onDone: { target: 'judging', actions: [assign({ listed: ({ event }) => event.output }), 'notifyListed', 'decide'] },
+        onDone: { target: 'choosingChange', actions: [assign({ listed: ({ event }) => event.output }), 'notifyListed', 'decide'] },
         onError: {
-          target: 'waiting',
+          target: 'deferringChange',
           actions: [
             'assumeInitialMembers',
             assign({
@@ -236,7 +236,7 @@ export const membershipMachine = setup({
       },
       after: {
         membershipCallMs: {
-          target: 'waiting',
+          target: 'deferringChange',
           actions: [
             'assumeInitialMembers',
             assign({
@@ -247,93 +247,93 @@ export const membershipMachine = setup({
       },
     },
 
-    judging: {
+    choosingChange: {
       always: [
-        { guard: 'isComplete', target: 'whole' },
-        { guard: 'isRemoving', target: 'removing' },
-        { guard: 'isAdding', target: 'adding' },
-        { guard: 'isStarting', target: 'starting' },
-        { guard: 'isPromoting', target: 'promoting' },
-        { guard: 'isReplacing', target: 'replacing' },
-        { guard: 'isPartial', target: 'incomplete' },
-        { target: 'waiting' },
+        { guard: 'isComplete', target: 'complete' },
+        { guard: 'isRemoving', target: 'removingMember' },
+        { guard: 'isAdding', target: 'addingLearner' },
+        { guard: 'isStarting', target: 'startingMember' },
+        { guard: 'isPromoting', target: 'promotingLearner' },
+        { guard: 'isReplacing', target: 'replacingContainer' },
+        { guard: 'isPartial', target: 'awaitingContainer' },
+        { target: 'deferringChange' },
       ],
     },
 
-    removing: {
+    removingMember: {
       meta: labels.removing,
       entry: ['reportMembershipStep', { type: 'notify', params: { type: 'membership.changing' } }],
       invoke: {
         id: 'removeMember',
         src: 'removeMember',
         input: ({ context }) => ({ endpoints: context.endpoints, memberId: stepOf(context, 'remove').memberId }),
-        onDone: 'listing',
-        onError: { target: 'waiting', actions: assign({ step: ({ event }) => deferredStep('removed', event.error) }) },
+        onDone: 'listingMembers',
+        onError: { target: 'deferringChange', actions: assign({ step: ({ event }) => deferredStep('removed', event.error) }) },
       },
-      after: { membershipCallMs: 'listing' },
+      after: { membershipCallMs: 'listingMembers' },
     },
-    adding: {
+    addingLearner: {
       meta: labels.adding,
       entry: ['reportMembershipStep', { type: 'notify', params: { type: 'membership.changing' } }],
       invoke: {
         id: 'addLearner',
         src: 'addLearner',
         input: ({ context }) => ({ endpoints: context.endpoints, peerUrl: stepOf(context, 'add').peerUrl }),
-        onDone: 'listing',
-        onError: { target: 'waiting', actions: assign({ step: ({ event }) => deferredStep('added', event.error) }) },
+        onDone: 'listingMembers',
+        onError: { target: 'deferringChange', actions: assign({ step: ({ event }) => deferredStep('added', event.error) }) },
       },
-      after: { membershipCallMs: 'listing' },
+      after: { membershipCallMs: 'listingMembers' },
     },
-    starting: {
+    startingMember: {
       meta: labels.starting,
       entry: ['reportMembershipStep', 'requestMemberStart'],
       on: relistOnChange,
-      after: { startEtcdMs: 'listing' },
+      after: { startEtcdMs: 'listingMembers' },
     },
-    replacing: {
+    replacingContainer: {
       meta: labels.replacing,
       entry: ['reportMembershipStep', 'requestReplacement'],
       on: relistOnChange,
-      after: { membershipCallMs: 'listing' },
+      after: { membershipCallMs: 'listingMembers' },
     },
-    promoting: {
+    promotingLearner: {
       meta: labels.promoting,
       entry: 'reportMembershipStep',
       invoke: {
         id: 'promoteMember',
         src: 'promoteMember',
         input: ({ context }) => ({ endpoints: context.endpoints, memberId: stepOf(context, 'promote').memberId }),
-        onDone: 'listing',
-        onError: { target: 'waiting', actions: assign({ step: ({ event }) => deferredStep('promoted', event.error) }) },
+        onDone: 'listingMembers',
+        onError: { target: 'deferringChange', actions: assign({ step: ({ event }) => deferredStep('promoted', event.error) }) },
       },
-      after: { membershipCallMs: 'listing' },
+      after: { membershipCallMs: 'listingMembers' },
     },
 
-    waiting: {
+    deferringChange: {
       meta: labels.waiting,
       description: 'etcd or a container is not ready for the next step. This is normal.',
       entry: [{ type: 'notify', params: { type: 'membership.changing' } }, 'reportMembershipStep'],
       on: relistOnChange,
-      after: { membershipWaitMs: 'listing' },
+      after: { membershipWaitMs: 'listingMembers' },
     },
 
-    incomplete: {
+    awaitingContainer: {
       meta: labels.incomplete,
       description: 'All running containers are voters, but some containers are missing.',
       entry: { type: 'notify', params: { type: 'membership.changing' } },
       on: relistOnChange,
     },
 
-    whole: {
+    complete: {
       meta: labels.whole,
       entry: [{ type: 'notify', params: ({ context }) => ({ type: 'membership.whole', voters: context.listed.length }) }, 'clearReported'],
       on: relistOnChange,
-      after: { membersAuditMs: 'listing' },
+      after: { membersAuditMs: 'listingMembers' },
     },
   },
 });
 
-/** The step that `judging` has routed to the current state. */
+/** The step that `choosingChange` has routed to the current state. */
 function stepOf<Kind extends MembershipStep['kind']>({ step }: MembershipContext, kind: Kind): Extract<MembershipStep, { kind: Kind }> {
   return required(step.kind === kind ? (step as Extract<MembershipStep, { kind: Kind }>) : null, `a ${kind} step`);
 }

@@ -37,7 +37,7 @@ interface SnapshotsContext {
   ageMs: number | null;
 }
 
-const startQueued = { guard: 'hasQueued', target: 'taking', actions: 'dequeue' } as const;
+const startQueued = { guard: 'hasQueued', target: 'saving', actions: 'dequeue' } as const;
 
 export const snapshotsMachine = setup({
   types: { context: {} as SnapshotsContext, events: {} as ClusterToSnapshots, meta: {} as StateMeta },
@@ -90,7 +90,7 @@ export const snapshotsMachine = setup({
     isSeeding: false,
     ageMs: 0,
   },
-  initial: 'unknown',
+  initial: 'awaitingContainers',
   on: {
     'nodes.changed': { actions: assign({ nodes: ({ event }) => event.nodes }) },
     'etcd.identified': { actions: assign(({ event: { clusterId, leader } }) => ({ clusterId, leader, failedOn: [] })) },
@@ -99,7 +99,7 @@ export const snapshotsMachine = setup({
     'etcd.restore': { actions: withEvent('enqueue') },
   },
   states: {
-    unknown: {
+    awaitingContainers: {
       meta: labels.unknown,
       description: 'A new etcd cluster also lists the snapshots of its predecessor.',
       always: { guard: 'hasNodes', target: 'listing' },
@@ -113,31 +113,31 @@ export const snapshotsMachine = setup({
         src: 'listSnapshots',
         input: ({ context }) => ({ node: sourceNode(context) }),
         onDone: {
-          target: 'resting',
+          target: 'upToDate',
           actions: [
             { type: 'notifySnapshots', params: ({ event }) => event.output.kept },
             { type: 'noteAge', params: ({ event }) => event.output.ageMs },
           ],
         },
         // The storage chart reports storage failures, so this one is not logged.
-        onError: 'listingAgain',
+        onError: 'retryingList',
       },
-      after: { snapshotMs: 'listingAgain' },
+      after: { snapshotMs: 'retryingList' },
     },
-    listingAgain: { ...retryState('unknown', labels.listing, 'snapshotRetryMs'), always: startQueued },
-    resting: {
+    retryingList: { ...retryState('awaitingContainers', labels.listing, 'snapshotRetryMs'), always: startQueued },
+    upToDate: {
       meta: labels.resting,
       entry: 'clearFileToRestore',
-      always: [startQueued, { guard: 'isListOutdated', target: 'unknown' }],
-      after: { snapshotDue: [{ guard: 'hasNodes', target: 'due' }, { target: 'unknown' }] },
+      always: [startQueued, { guard: 'isListOutdated', target: 'awaitingContainers' }],
+      after: { snapshotDue: [{ guard: 'hasNodes', target: 'due' }, { target: 'awaitingContainers' }] },
     },
     due: {
       meta: labels.resting,
       description: 'Each initial member starts from the newest snapshot, so a new one would put a late member into another etcd cluster.',
-      always: [startQueued, { guard: 'isListOutdated', target: 'unknown' }, { guard: not('isSeeding'), target: 'taking' }],
-      after: { snapshotEveryMs: 'taking' },
+      always: [startQueued, { guard: 'isListOutdated', target: 'awaitingContainers' }, { guard: not('isSeeding'), target: 'saving' }],
+      after: { snapshotEveryMs: 'saving' },
     },
-    taking: {
+    saving: {
       tags: 'busy',
       meta: labels.taking,
       invoke: {
@@ -155,13 +155,13 @@ export const snapshotsMachine = setup({
             target: 'restoring',
             actions: ['resetAge', { type: 'notifySnapshots', params: ({ event }) => event.output }],
           },
-          { target: 'resting', actions: ['resetAge', { type: 'notifySnapshots', params: ({ event }) => event.output }] },
+          { target: 'upToDate', actions: ['resetAge', { type: 'notifySnapshots', params: ({ event }) => event.output }] },
         ],
-        onError: { target: 'failed', actions: reportError('snapshot.failed') },
+        onError: { target: 'retryingSave', actions: reportError('snapshot.failed') },
       },
-      after: { snapshotMs: { target: 'failed', actions: reportTimeout('snapshot.failed') } },
+      after: { snapshotMs: { target: 'retryingSave', actions: reportTimeout('snapshot.failed') } },
     },
-    failed: {
+    retryingSave: {
       meta: labels.failed,
       description: 'A restore requires a snapshot of the current data.',
       entry: ['clearFileToRestore', 'noteFailure'],
@@ -176,11 +176,11 @@ export const snapshotsMachine = setup({
         src: 'restoreSnapshot',
         input: ({ context }) => ({ node: sourceNode(context), file: fileToRestore(context) }),
         onDone: {
-          target: 'unknown',
+          target: 'awaitingContainers',
           actions: { type: 'report', params: ({ context }) => createEvent('snapshot.restored', { file: fileToRestore(context) }) },
         },
         onError: {
-          target: 'resting',
+          target: 'upToDate',
           actions: {
             type: 'report',
             params: ({ context, event }) =>
@@ -190,7 +190,7 @@ export const snapshotsMachine = setup({
       },
       after: {
         restoreMs: {
-          target: 'resting',
+          target: 'upToDate',
           actions: {
             type: 'report',
             params: ({ context }) => createEvent('snapshot.restore_failed', { file: fileToRestore(context), reason: timedOut }),

@@ -10,39 +10,39 @@ import { failoverLabels as labels } from '../shared/labels.ts';
 import { failover, jupyterHostOf, type FailoverContext } from './setup.ts';
 
 const cancel = {
-  target: '#failover.closing',
+  target: '#failover.closingRoute',
   actions: {
     type: 'report',
     params: ({ context }: { context: FailoverContext }) => createEvent('route.drain_cancelled', { taskId: jupyterHostOf(context).taskId }),
   },
 } as const;
 
-export const draining = failover.createStateConfig({
+export const drainingRequests = failover.createStateConfig({
   meta: labels.lettingGo,
   description: 'The gateways hold new requests and finish those in flight.',
-  always: { guard: not('hasOldJupyter'), target: 'closing' },
+  always: { guard: not('hasOldJupyter'), target: 'closingRoute' },
   invoke: {
     id: 'awaitDrain',
     src: 'awaitGateways',
     input: ({ context }) => ({ epoch: context.route.epoch }),
-    onDone: 'ending',
-    onError: { target: 'ending', actions: reportError('route.drain_failed') },
+    onDone: 'fencingOldJupyter',
+    onError: { target: 'fencingOldJupyter', actions: reportError('route.drain_failed') },
   },
-  after: { awaitGatewaysMs: { target: 'ending', actions: reportTimeout('route.drain_failed') } },
-  initial: 'waiting',
+  after: { awaitGatewaysMs: { target: 'fencingOldJupyter', actions: reportTimeout('route.drain_failed') } },
+  initial: 'awaitingGateways',
   states: {
-    waiting: { description: 'Idle gateways confirm before a probe is needed.', after: { drainProbeAfterMs: 'probing' } },
-    probing: {
+    awaitingGateways: { description: 'Idle gateways confirm before a probe is needed.', after: { drainProbeAfterMs: 'probingOldLeader' } },
+    probingOldLeader: {
       description: 'Requests to a frozen or partitioned container never finish.',
       invoke: {
         id: 'probeFollower',
         src: 'probeFollower',
         input: ({ context }) => ({ node: jupyterHostOf(context), timeoutMs: limits.drainProbeMs }),
-        onDone: [{ guard: ({ event }) => event.output, target: 'finishing' }, cancel],
+        onDone: [{ guard: ({ event }) => event.output, target: 'finishingRequests' }, cancel],
         onError: cancel,
       },
       after: { drainProbeMs: cancel },
     },
-    finishing: {},
+    finishingRequests: {},
   },
 });

@@ -8,8 +8,8 @@
 import { assign } from 'xstate';
 import { createEvent } from '../../domain/events/catalog.ts';
 import { retryState } from '../shared/delays.ts';
-import { draining } from './draining.ts';
-import { ending } from './fencing.state.ts';
+import { drainingRequests } from './draining.ts';
+import { fencingOldJupyter } from './fencing.state.ts';
 import { failover, initialContext, isPlannedMove, leaderOf, onLeaderChange, routedNodeOf } from './setup.ts';
 import { limits } from '../shared/limits.ts';
 import { withEvent } from '../shared/params.ts';
@@ -20,7 +20,7 @@ import { failoverLabels as labels } from '../shared/labels.ts';
 export const failoverMachine = failover.createMachine({
   id: 'failover',
   context: ({ input }) => initialContext(input),
-  initial: 'recovering',
+  initial: 'resuming',
   on: {
     'leader.changed': { actions: withEvent('noteLeader') },
     'container.gone': { actions: withEvent('noteGone') },
@@ -28,67 +28,67 @@ export const failoverMachine = failover.createMachine({
     'roster.changed': { actions: assign({ roster: ({ event }) => event.roster }) },
   },
   states: {
-    recovering: {
+    resuming: {
       description: 'An open route of the previous daemon stays open. A gateway may not have seen a closed one yet.',
-      always: [{ guard: 'isRouteOpen', target: 'open' }, { target: 'ending' }],
+      always: [{ guard: 'isRouteOpen', target: 'serving' }, { target: 'fencingOldJupyter' }],
     },
 
-    open: {
+    serving: {
       tags: 'routeOpen',
       meta: labels.open,
       entry: ['notifyRouteOpen', 'resetFailures'],
-      initial: 'looking',
+      initial: 'probingJupyter',
       states: {
-        looking: {
+        probingJupyter: {
           description: 'Detects an exit that was missed during a daemon restart or a broken connection.',
           invoke: {
             id: 'probeJupyter',
             src: 'probeJupyter',
             input: ({ context }) => ({ node: routedNodeOf(context) }),
             onDone: [
-              { guard: ({ event }) => event.output === 'down', target: '#failover.closing', actions: 'reportJupyterDown' },
-              { guard: withEvent('isResponsiveAgain'), target: 'pausing', actions: ['resetMissedProbes', 'notifyRouteOpen'] },
-              { guard: ({ event }) => event.output === 'responsive', target: 'pausing', actions: 'resetMissedProbes' },
-              { target: 'pausing', actions: 'countMissedProbe' },
+              { guard: ({ event }) => event.output === 'down', target: '#failover.closingRoute', actions: 'reportJupyterDown' },
+              { guard: withEvent('isResponsiveAgain'), target: 'responsive', actions: ['resetMissedProbes', 'notifyRouteOpen'] },
+              { guard: ({ event }) => event.output === 'responsive', target: 'responsive', actions: 'resetMissedProbes' },
+              { target: 'responsive', actions: 'countMissedProbe' },
             ],
-            onError: { target: 'pausing', actions: 'countMissedProbe' },
+            onError: { target: 'responsive', actions: 'countMissedProbe' },
           },
-          after: { jupyterProbeMs: { target: 'pausing', actions: 'countMissedProbe' } },
+          after: { jupyterProbeMs: { target: 'responsive', actions: 'countMissedProbe' } },
         },
-        pausing: {
+        responsive: {
           always: [
             {
               guard: ({ context }) => context.missedProbes >= limits.jupyterMissesToRestart,
-              target: '#failover.closing',
+              target: '#failover.closingRoute',
               actions: 'reportJupyterDown',
             },
-            { guard: 'isUnresponsive', target: 'silent' },
+            { guard: 'isUnresponsive', target: 'unresponsive' },
           ],
-          after: { jupyterProbeEveryMs: 'looking' },
+          after: { jupyterProbeEveryMs: 'probingJupyter' },
         },
-        silent: {
+        unresponsive: {
           meta: labels.silent,
           description: 'Jupyter may only be busy, so it is probed again before it is restarted.',
           entry: 'notifyUnresponsive',
-          after: { jupyterProbeEveryMs: 'looking' },
+          after: { jupyterProbeEveryMs: 'probingJupyter' },
         },
       },
       on: {
         'leader.changed': [
-          { guard: withEvent('isLeaderElsewhere'), target: 'closing', actions: withEvent('noteLeader') },
+          { guard: withEvent('isLeaderElsewhere'), target: 'closingRoute', actions: withEvent('noteLeader') },
           { actions: withEvent('noteLeader') },
         ],
         'container.gone': [
-          { guard: withEvent('isRoutedContainerGone'), target: 'closing', actions: withEvent('noteGone') },
+          { guard: withEvent('isRoutedContainerGone'), target: 'closingRoute', actions: withEvent('noteGone') },
           { actions: withEvent('noteGone') },
         ],
-        'jupyter.died': { guard: withEvent('isRoutedJupyterDead'), target: 'closing' },
+        'jupyter.died': { guard: withEvent('isRoutedJupyterDead'), target: 'closingRoute' },
         'load.changed': {},
         'etcd.died': { actions: assign({ deadLeader: ({ event }) => event.taskId }) },
       },
     },
 
-    closing: {
+    closingRoute: {
       tags: 'writingRoute',
       meta: labels.closing,
       invoke: {
@@ -96,23 +96,27 @@ export const failoverMachine = failover.createMachine({
         src: 'closeRoute',
         input: ({ context }) => ({ expected: context.route, drain: isPlannedMove(context) }),
         onDone: [
-          { guard: ({ event }) => 'drain' in event.output, target: 'draining', actions: assign({ route: ({ event }) => event.output }) },
-          { target: 'ending', actions: assign({ route: ({ event }) => event.output }) },
+          {
+            guard: ({ event }) => 'drain' in event.output,
+            target: 'drainingRequests',
+            actions: assign({ route: ({ event }) => event.output }),
+          },
+          { target: 'fencingOldJupyter', actions: assign({ route: ({ event }) => event.output }) },
         ],
-        onError: { target: 'doubting', actions: reportError('route.close_failed') },
+        onError: { target: 'rereadingRoute', actions: reportError('route.close_failed') },
       },
-      after: { storeMs: { target: 'doubting', actions: reportTimeout('route.close_failed') } },
+      after: { storeMs: { target: 'rereadingRoute', actions: reportTimeout('route.close_failed') } },
     },
 
-    draining,
+    drainingRequests,
 
-    doubting: {
+    rereadingRoute: {
       tags: 'writingRoute',
       meta: labels.closing,
       description: 'A failed write may have been applied, so the route is read before the next write.',
-      initial: 'pausing',
+      initial: 'retryingRead',
       states: {
-        pausing: retryState('reading'),
+        retryingRead: retryState('reading'),
         reading: {
           invoke: {
             id: 'readRoute',
@@ -121,21 +125,21 @@ export const failoverMachine = failover.createMachine({
             onDone: [
               {
                 guard: ({ event }) => event.output.container === null,
-                target: '#failover.ending',
+                target: '#failover.fencingOldJupyter',
                 actions: assign({ route: ({ event }) => event.output }),
               },
-              { target: '#failover.checking', actions: assign({ route: ({ event }) => event.output }) },
+              { target: '#failover.confirmingLeader', actions: assign({ route: ({ event }) => event.output }) },
             ],
-            onError: { target: 'pausing', actions: reportError('route.read_failed') },
+            onError: { target: 'retryingRead', actions: reportError('route.read_failed') },
           },
-          after: { storeMs: { target: 'pausing', actions: reportTimeout('route.read_failed') } },
+          after: { storeMs: { target: 'retryingRead', actions: reportTimeout('route.read_failed') } },
         },
       },
     },
 
-    ending,
+    fencingOldJupyter,
 
-    starting: {
+    startingJupyter: {
       tags: 'startingJupyter',
       meta: labels.starting,
       entry: ['countAttempt', assign({ jupyterHost: ({ context }) => context.leader })],
@@ -143,20 +147,20 @@ export const failoverMachine = failover.createMachine({
         id: 'startJupyter',
         src: 'startJupyter',
         input: ({ context }) => ({ node: leaderOf(context), roster: context.roster }),
-        onDone: 'opening',
-        onError: { target: 'asking', actions: { type: 'reportStartFailure', params: ({ event }) => reasonOf(event.error) } },
+        onDone: 'openingRoute',
+        onError: { target: 'diagnosingFailure', actions: { type: 'reportStartFailure', params: ({ event }) => reasonOf(event.error) } },
       },
       on: {
-        ...onLeaderChange('ending'),
+        ...onLeaderChange('fencingOldJupyter'),
         'jupyter.died': {
           guard: withEvent('isLeaderJupyterDead'),
-          target: 'asking',
+          target: 'diagnosingFailure',
           actions: { type: 'reportStartFailure', params: 'it exited during startup' },
         },
       },
-      after: { startJupyterMs: { target: 'asking', actions: { type: 'reportStartFailure', params: timedOut } } },
+      after: { startJupyterMs: { target: 'diagnosingFailure', actions: { type: 'reportStartFailure', params: timedOut } } },
     },
-    asking: {
+    diagnosingFailure: {
       tags: 'startingJupyter',
       meta: labels.starting,
       description: "Reads Jupyter's log and checks the storage to find the cause.",
@@ -164,44 +168,44 @@ export const failoverMachine = failover.createMachine({
         id: 'diagnoseJupyter',
         src: 'diagnoseJupyter',
         input: ({ context }) => ({ node: leaderOf(context) }),
-        onDone: { target: 'startingAgain', actions: { type: 'noteFailure', params: ({ event }) => ({ failure: event.output }) } },
+        onDone: { target: 'retryingStart', actions: { type: 'noteFailure', params: ({ event }) => ({ failure: event.output }) } },
         onError: {
-          target: 'startingAgain',
+          target: 'retryingStart',
           actions: {
             type: 'noteFailure',
             params: ({ event }) => ({ failure: { isStorage: false, reason: `its log could not be read: ${reasonOf(event.error)}` } }),
           },
         },
       },
-      on: onLeaderChange('ending'),
+      on: onLeaderChange('fencingOldJupyter'),
       after: {
         diagnoseJupyterMs: {
-          target: 'startingAgain',
+          target: 'retryingStart',
           actions: { type: 'noteFailure', params: { failure: { isStorage: false, reason: 'its log could not be read in time' } } },
         },
       },
     },
-    startingAgain: {
-      ...retryState([{ guard: 'canRetry', target: 'starting' }, { target: 'failing' }], labels.starting),
+    retryingStart: {
+      ...retryState([{ guard: 'canRetry', target: 'startingJupyter' }, { target: 'failingToStart' }], labels.starting),
       tags: 'startingJupyter',
-      on: onLeaderChange('ending'),
+      on: onLeaderChange('fencingOldJupyter'),
     },
 
-    failing: {
+    failingToStart: {
       tags: 'startingJupyter',
       description: 'Jupyter does not start on the leader. A local failure is distinguished from a general one without killing a container.',
       entry: 'noteRound',
       initial: 'deciding',
-      on: onLeaderChange('ending'),
+      on: onLeaderChange('fencingOldJupyter'),
       states: {
         deciding: {
           always: [
-            { guard: 'isStorageFailure', target: 'forWantOfStorage' },
-            { guard: 'hasFailedElsewhere', target: 'everywhere' },
-            { target: 'handingOver' },
+            { guard: 'isStorageFailure', target: 'awaitingStorage' },
+            { guard: 'hasFailedElsewhere', target: 'failingEverywhere' },
+            { target: 'transferringLeadership' },
           ],
         },
-        handingOver: {
+        transferringLeadership: {
           meta: labels.handingOver,
           description: 'Transfers the leadership to try Jupyter in another container.',
           entry: { type: 'reportJupyterFailing', params: { code: 'jupyter.relocating' } },
@@ -209,32 +213,32 @@ export const failoverMachine = failover.createMachine({
             id: 'transferLeadership',
             src: 'transferLeadership',
             input: ({ context }) => ({ leader: leaderOf(context), avoid: [] }),
-            onDone: 'here',
-            onError: { target: 'here', actions: reportError('leader.transfer_failed') },
+            onDone: 'awaitingNewLeader',
+            onError: { target: 'awaitingNewLeader', actions: reportError('leader.transfer_failed') },
           },
-          after: { transferLeadershipMs: { target: 'here', actions: reportTimeout('leader.transfer_failed') } },
+          after: { transferLeadershipMs: { target: 'awaitingNewLeader', actions: reportTimeout('leader.transfer_failed') } },
         },
-        here: {
+        awaitingNewLeader: {
           meta: labels.failingHere,
           description: 'Retries in the same container until another one leads.',
-          after: { jupyterBackoff: '#failover.starting' },
+          after: { jupyterBackoff: '#failover.startingJupyter' },
         },
-        everywhere: {
+        failingEverywhere: {
           meta: labels.failingEverywhere,
           description: 'Jupyter failed in several containers, so none is replaced. Retries with backoff.',
           entry: { type: 'reportJupyterFailing', params: { code: 'jupyter.failing' } },
-          after: { jupyterBackoff: '#failover.starting' },
+          after: { jupyterBackoff: '#failover.startingJupyter' },
         },
-        forWantOfStorage: {
+        awaitingStorage: {
           meta: labels.failingForStorage,
           description: 'The notebook user cannot use the shared storage, which affects all containers.',
           entry: { type: 'report', params: ({ context }) => createEvent('jupyter.storage_unusable', { reason: context.failure.reason }) },
-          after: { jupyterBackoff: '#failover.starting' },
+          after: { jupyterBackoff: '#failover.startingJupyter' },
         },
       },
     },
 
-    opening: {
+    openingRoute: {
       tags: 'writingRoute',
       meta: labels.opening,
       invoke: {
@@ -242,7 +246,7 @@ export const failoverMachine = failover.createMachine({
         src: 'openRoute',
         input: ({ context }) => ({ expected: context.route, target: leaderOf(context) }),
         onDone: {
-          target: 'checking',
+          target: 'confirmingLeader',
           actions: [
             assign({ route: ({ event }) => event.output }),
             {
@@ -251,16 +255,16 @@ export const failoverMachine = failover.createMachine({
             },
           ],
         },
-        onError: { target: 'doubting', actions: reportError('route.open_failed') },
+        onError: { target: 'rereadingRoute', actions: reportError('route.open_failed') },
       },
       // A leader change or a lost container does not interrupt this write. It is handled once the outcome of the write is known.
-      after: { storeMs: { target: 'doubting', actions: reportTimeout('route.open_failed') } },
+      after: { storeMs: { target: 'rereadingRoute', actions: reportTimeout('route.open_failed') } },
     },
-    checking: {
+    confirmingLeader: {
       always: [
-        { guard: ({ context }) => context.leader === null, target: 'closing' },
-        { guard: ({ context }) => context.leader?.taskId !== context.route.container, target: 'closing' },
-        { target: 'open' },
+        { guard: ({ context }) => context.leader === null, target: 'closingRoute' },
+        { guard: ({ context }) => context.leader?.taskId !== context.route.container, target: 'closingRoute' },
+        { target: 'serving' },
       ],
     },
   },

@@ -9,25 +9,25 @@ import { stopJupyter } from './stop-jupyter.region.ts';
 
 /** Waits until every gateway has confirmed the closed route. */
 const gateways = failover.createStateConfig({
-  initial: 'lettingGo',
+  initial: 'awaitingConfirmation',
   states: {
-    lettingGo: {
+    awaitingConfirmation: {
       meta: labels.lettingGo,
       invoke: {
         id: 'awaitGateways',
         src: 'awaitGateways',
         input: ({ context }) => ({ epoch: context.route.epoch }),
-        onDone: 'followed',
-        onError: { target: 'lettingGoAgain', actions: reportError('route.gateway_pending') },
+        onDone: 'disconnected',
+        onError: { target: 'retryingConfirmation', actions: reportError('route.gateway_pending') },
       },
-      after: { awaitGatewaysMs: { target: 'lettingGoAgain', actions: reportTimeout('route.gateway_pending') } },
+      after: { awaitGatewaysMs: { target: 'retryingConfirmation', actions: reportTimeout('route.gateway_pending') } },
     },
-    lettingGoAgain: retryState('lettingGo', labels.lettingGo),
-    followed: { meta: labels.followed },
+    retryingConfirmation: retryState('awaitingConfirmation', labels.lettingGo),
+    disconnected: { meta: labels.followed },
   },
 });
 
-export const ending = failover.createStateConfig({
+export const fencingOldJupyter = failover.createStateConfig({
   meta: labels.ending,
   description:
     'A new Jupyter starts only after the gateways have disconnected, the old Jupyter has stopped, and etcd has stored the serving ' +
@@ -40,9 +40,9 @@ export const ending = failover.createStateConfig({
       not('hasOldJupyter'),
       not('mayHaveUnknownHolder'),
       'hasServingLease',
-      stateIn({ ending: { gateways: 'followed', right: 'given' } }),
+      stateIn({ fencingOldJupyter: { gateways: 'disconnected', newLease: 'granted' } }),
     ]),
-    target: 'starting',
+    target: 'startingJupyter',
   },
-  states: { gateways, jupyter: stopJupyter, right: grantLease, expiry: leaseExpiry },
+  states: { gateways, oldJupyter: stopJupyter, newLease: grantLease, oldLease: leaseExpiry },
 });

@@ -1,4 +1,4 @@
-/** The `right` and `expiry` regions of `ending`: they move the serving lease, and wait until the old one has expired. */
+/** The `newLease` and `oldLease` regions of `fencingOldJupyter`: they move the serving lease, and wait until the old one has expired. */
 import { and, assign, not, stateIn } from 'xstate';
 import { retryState } from '../shared/delays.ts';
 import { failover, leaderOf, nextHolderOf, onLeaderChange } from './setup.ts';
@@ -6,19 +6,19 @@ import { reportError, reportTimeout } from '../shared/report.ts';
 import { failoverLabels as labels } from '../shared/labels.ts';
 
 export const grantLease = failover.createStateConfig({
-  initial: 'kept',
+  initial: 'withheld',
   states: {
-    kept: {
+    withheld: {
       description:
         'A new leader gets the serving lease at once. If the leader is unchanged, no container gets it until the old Jupyter ' + 'stops.',
       always: [
-        { guard: 'hasNextHolder', target: 'giving' },
-        { guard: not('hasOldJupyter'), target: 'unled' },
+        { guard: 'hasNextHolder', target: 'granting' },
+        { guard: not('hasOldJupyter'), target: 'awaitingLeader' },
       ],
-      after: { gracefulStopMs: 'unled' },
+      after: { gracefulStopMs: 'awaitingLeader' },
     },
-    unled: { meta: labels.closed, always: { guard: 'hasLeader', target: 'giving' } },
-    giving: {
+    awaitingLeader: { meta: labels.closed, always: { guard: 'hasLeader', target: 'granting' } },
+    granting: {
       meta: labels.giving,
       description: 'Containers read the serving lease from etcd, so it is written first.',
       entry: assign({ holder: ({ context }) => nextHolderOf(context) }),
@@ -26,18 +26,18 @@ export const grantLease = failover.createStateConfig({
         id: 'grantLease',
         src: 'grantLease',
         input: ({ context }) => ({ leader: leaderOf(context), holder: context.holder }),
-        onDone: { target: 'given', actions: { type: 'noteFirstHolder', params: ({ event }) => event.output } },
-        onError: { target: 'givingAgain', actions: reportError('jupyter.lease_failed') },
+        onDone: { target: 'granted', actions: { type: 'noteFirstHolder', params: ({ event }) => event.output } },
+        onError: { target: 'retryingGrant', actions: reportError('jupyter.lease_failed') },
       },
-      on: onLeaderChange('kept'),
-      after: { grantLeaseMs: { target: 'givingAgain', actions: reportTimeout('jupyter.lease_failed') } },
+      on: onLeaderChange('withheld'),
+      after: { grantLeaseMs: { target: 'retryingGrant', actions: reportTimeout('jupyter.lease_failed') } },
     },
-    givingAgain: retryState('unled', labels.giving),
-    given: {
+    retryingGrant: retryState('awaitingLeader', labels.giving),
+    granted: {
       meta: labels.given,
       always: [
-        { guard: 'hasOtherNextHolder', target: 'kept' },
-        { guard: and([not('hasLeader'), not('hasOldJupyter')]), target: 'unled' },
+        { guard: 'hasOtherNextHolder', target: 'withheld' },
+        { guard: and([not('hasLeader'), not('hasOldJupyter')]), target: 'awaitingLeader' },
       ],
     },
   },
@@ -45,10 +45,10 @@ export const grantLease = failover.createStateConfig({
 
 export const leaseExpiry = failover.createStateConfig({
   description: 'If the old Jupyter does not confirm that it stopped, the expiry of its serving lease guarantees it.',
-  initial: 'standing',
+  initial: 'valid',
   states: {
-    standing: { meta: labels.standing, always: { guard: stateIn({ ending: { right: 'given' } }), target: 'running' } },
-    running: {
+    valid: { meta: labels.standing, always: { guard: stateIn({ fencingOldJupyter: { newLease: 'granted' } }), target: 'expiring' } },
+    expiring: {
       meta: labels.running,
       description: 'The old serving lease can no longer be renewed, and is never granted again to a Jupyter that may still run.',
       invoke: {
@@ -63,11 +63,11 @@ export const leaseExpiry = failover.createStateConfig({
       },
       after: {
         leaseExpiryMs: [
-          { guard: 'hasOldJupyter', target: 'over', actions: ['reportLeaseExpired', 'clearOldJupyter'] },
-          { target: 'over', actions: 'clearOldJupyter' },
+          { guard: 'hasOldJupyter', target: 'expired', actions: ['reportLeaseExpired', 'clearOldJupyter'] },
+          { target: 'expired', actions: 'clearOldJupyter' },
         ],
       },
     },
-    over: { meta: labels.over },
+    expired: { meta: labels.over },
   },
 });

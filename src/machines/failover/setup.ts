@@ -31,7 +31,7 @@ export interface FailoverContext {
   deadLeader: string | null;
   /** Consecutive attempts to start or to stop Jupyter in the same container. */
   attempts: number;
-  /** Consecutive unanswered probes: of the routed Jupyter in `open`, and of the old Jupyter's container in `ending`. */
+  /** Consecutive unanswered probes: of the routed Jupyter in `serving`, and of the old Jupyter's container in `fencingOldJupyter`. */
   missedProbes: number;
   /** Task ids of the containers in which Jupyter has failed to start since the route was last open. */
   failedOn: readonly string[];

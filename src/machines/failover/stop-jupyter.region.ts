@@ -1,4 +1,4 @@
-/** The `jupyter` region of `ending`: stops the old Jupyter, and has its container evicted if that keeps failing. */
+/** The `oldJupyter` region of `fencingOldJupyter`: stops the old Jupyter, and has its container evicted if that keeps failing. */
 import { assign, not } from 'xstate';
 import { retryState } from '../shared/delays.ts';
 import { failover, jupyterHostOf } from './setup.ts';
@@ -7,12 +7,12 @@ import { reasonOf } from '../shared/slots.ts';
 import { failoverLabels as labels } from '../shared/labels.ts';
 
 export const stopJupyter = failover.createStateConfig({
-  initial: 'ended',
+  initial: 'stopped',
   states: {
-    ended: { meta: labels.ended, always: { guard: 'hasOldJupyter', target: 'running' } },
+    stopped: { meta: labels.ended, always: { guard: 'hasOldJupyter', target: 'running' } },
     running: {
       description: 'Asks the container to stop Jupyter. An unreachable one stops it when its serving lease expires.',
-      always: { guard: not('hasOldJupyter'), target: 'ended' },
+      always: { guard: not('hasOldJupyter'), target: 'stopped' },
       initial: 'stopping',
       states: {
         stopping: {
@@ -24,14 +24,14 @@ export const stopJupyter = failover.createStateConfig({
             onDone: [
               { guard: ({ event }) => event.output === 'stopped', actions: assign({ jupyterHost: null }) },
               // Do not report the first failure: the container was probably killed, and Mesos is about to confirm it.
-              { guard: ({ context }) => context.missedProbes === 0, target: 'lookingAtHost' },
-              { target: 'lookingAtHost', actions: { type: 'reportStopFailure', params: 'the container is unreachable' } },
+              { guard: ({ context }) => context.missedProbes === 0, target: 'probing' },
+              { target: 'probing', actions: { type: 'reportStopFailure', params: 'the container is unreachable' } },
             ],
-            onError: { target: 'lookingAtHost', actions: { type: 'reportStopFailure', params: ({ event }) => reasonOf(event.error) } },
+            onError: { target: 'probing', actions: { type: 'reportStopFailure', params: ({ event }) => reasonOf(event.error) } },
           },
-          after: { stopJupyterMs: { target: 'lookingAtHost', actions: { type: 'reportStopFailure', params: timedOut } } },
+          after: { stopJupyterMs: { target: 'probing', actions: { type: 'reportStopFailure', params: timedOut } } },
         },
-        lookingAtHost: {
+        probing: {
           meta: labels.ending,
           description: 'Checks before fencing whether Jupyter has stopped, still runs, or is unreachable.',
           invoke: {
@@ -40,28 +40,28 @@ export const stopJupyter = failover.createStateConfig({
             input: ({ context }) => ({ node: jupyterHostOf(context) }),
             onDone: [
               { guard: ({ event }) => event.output === 'down', actions: assign({ jupyterHost: null }) },
-              { guard: 'canRetryStop', target: 'stoppingAgain', actions: ['countAttempt', assign({ missedProbes: 0 })] },
-              { target: 'fencing', actions: assign({ missedProbes: 0 }) },
+              { guard: 'canRetryStop', target: 'retryingStop', actions: ['countAttempt', assign({ missedProbes: 0 })] },
+              { target: 'evictingContainer', actions: assign({ missedProbes: 0 }) },
             ],
             onError: [
-              { guard: 'canRetryProbe', target: 'unanswered', actions: 'countMissedProbe' },
-              { target: 'fencing', actions: 'countMissedProbe' },
+              { guard: 'canRetryProbe', target: 'awaitingMesos', actions: 'countMissedProbe' },
+              { target: 'evictingContainer', actions: 'countMissedProbe' },
             ],
           },
           after: {
             jupyterProbeMs: [
-              { guard: 'canRetryProbe', target: 'unanswered', actions: 'countMissedProbe' },
-              { target: 'fencing', actions: 'countMissedProbe' },
+              { guard: 'canRetryProbe', target: 'awaitingMesos', actions: 'countMissedProbe' },
+              { target: 'evictingContainer', actions: 'countMissedProbe' },
             ],
           },
         },
-        stoppingAgain: retryState('stopping', labels.ending, 'stopRetryMs'),
-        unanswered: {
+        retryingStop: retryState('stopping', labels.ending, 'stopRetryMs'),
+        awaitingMesos: {
           meta: labels.ending,
           description: "Mesos reports a container's exit up to a second late.",
           after: { awaitMesosMs: 'stopping' },
         },
-        fencing: {
+        evictingContainer: {
           meta: labels.fencing,
           description: 'Mesos kills the container once the quorum allows it. container.gone confirms this.',
           entry: 'evictJupyterHost',

@@ -36,8 +36,8 @@ type View = { ledger: Ledger; hosts: readonly KernelHost[] };
 
 const viewOf = ({ context }: { context: JobsContext }): View => ({ ledger: required(context.ledger, 'a ledger'), hosts: context.hosts });
 const decisionOf = ({ decision }: JobsContext): Decision => required(decision, 'a decision');
-const onError = { target: 'failed', actions: withEvent('noteFailure') } as const;
-const after = { jobStepMs: { target: 'failed', actions: { type: 'noteFailure', params: { error: timedOut } } } } as const;
+const onError = { target: 'retryingLoad', actions: withEvent('noteFailure') } as const;
+const after = { jobStepMs: { target: 'retryingLoad', actions: { type: 'noteFailure', params: { error: timedOut } } } } as const;
 
 export const jobsMachine = setup({
   types: {
@@ -92,73 +92,73 @@ export const jobsMachine = setup({
 }).createMachine({
   id: 'jobs',
   context: { hosts: [], ledger: null, requests: [], decision: null, failures: 0, failure: null, isFailureReported: false },
-  initial: 'noContainer',
+  initial: 'awaitingContainer',
   on: {
     'roster.changed': { actions: withEvent('noteRoster') },
     'job.request': { actions: withEvent('noteRequest') },
     'job.withdraw': { actions: withEvent('dropRequest') },
   },
   states: {
-    noContainer: {
+    awaitingContainer: {
       meta: labels.noContainer,
-      on: { 'roster.changed': { guard: withEvent('hasUsableHost'), target: 'loading', actions: withEvent('noteRoster') } },
+      on: { 'roster.changed': { guard: withEvent('hasUsableHost'), target: 'loadingLedger', actions: withEvent('noteRoster') } },
     },
-    loading: {
+    loadingLedger: {
       meta: labels.loading,
       invoke: {
         id: 'loadLedger',
         src: 'loadLedger',
         input: ({ context: { hosts, failures } }) => ({ hosts, failures }),
-        onDone: { target: 'observing', actions: assign({ ledger: ({ event }) => event.output }) },
+        onDone: { target: 'pollingRuns', actions: assign({ ledger: ({ event }) => event.output }) },
         onError,
       },
       after,
     },
-    observing: {
+    pollingRuns: {
       meta: labels.observing,
       invoke: { id: 'observe', src: 'observe', input: viewOf, onDone: { target: 'deciding', actions: withEvent('decide') }, onError },
       after,
     },
     deciding: {
       always: [
-        { guard: 'hasChanges', target: 'recording' },
-        { target: 'waiting', actions: 'announce' },
+        { guard: 'hasChanges', target: 'committing' },
+        { target: 'awaitingWork', actions: 'announce' },
       ],
     },
-    recording: {
+    committing: {
       meta: labels.recording,
       description: 'The intent is durable before any run starts.',
       invoke: {
         id: 'commit',
         src: 'commit',
         input: ({ context }) => ({ before: required(context.ledger, 'a ledger'), decision: decisionOf(context) }),
-        onDone: { target: 'starting', actions: 'announce' },
+        onDone: { target: 'startingRuns', actions: 'announce' },
         onError,
       },
       after,
     },
-    starting: {
+    startingRuns: {
       meta: labels.starting,
       description: 'If a start fails, the claim on the share decides whether the run began.',
       invoke: {
         id: 'startRuns',
         src: 'startRuns',
         input: ({ context }) => ({ decision: decisionOf(context) }),
-        onDone: 'waiting',
-        onError: 'waiting',
+        onDone: 'awaitingWork',
+        onError: 'awaitingWork',
       },
-      after: { jobStepMs: 'waiting' },
+      after: { jobStepMs: 'awaitingWork' },
     },
-    waiting: {
+    awaitingWork: {
       meta: labels.waiting,
-      always: { guard: 'hasRequests', target: 'observing' },
-      invoke: { id: 'awaitWork', src: 'awaitWork', input: viewOf, onDone: 'observing', onError },
-      on: { 'roster.changed': { guard: 'hasActiveRuns', target: 'observing', actions: withEvent('noteRoster') } },
+      always: { guard: 'hasRequests', target: 'pollingRuns' },
+      invoke: { id: 'awaitWork', src: 'awaitWork', input: viewOf, onDone: 'pollingRuns', onError },
+      on: { 'roster.changed': { guard: 'hasActiveRuns', target: 'pollingRuns', actions: withEvent('noteRoster') } },
     },
-    failed: {
+    retryingLoad: {
       meta: labels.failed,
-      on: { 'roster.changed': { guard: withEvent('hasUsableHost'), target: 'loading', actions: withEvent('noteRoster') } },
-      after: { backoff: 'loading' },
+      on: { 'roster.changed': { guard: withEvent('hasUsableHost'), target: 'loadingLedger', actions: withEvent('noteRoster') } },
+      after: { backoff: 'loadingLedger' },
     },
   },
 });

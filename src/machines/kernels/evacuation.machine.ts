@@ -93,12 +93,12 @@ export const evacuationMachine = setup({
 }).createMachine({
   id: 'evacuation',
   context: ({ input }) => ({ ...input, kernels: [], quietPolls: 0, failures: 0 }),
-  initial: 'waiting',
+  initial: 'awaitingKernels',
   states: {
-    waiting: {
+    awaitingKernels: {
       meta: labels.waiting,
       description: 'A kernel is briefly idle between two queued cells, so several polls must agree.',
-      after: { kernelWait: { target: 'saving', actions: 'reportInterrupted' } },
+      after: { kernelWait: { target: 'savingVariables', actions: 'reportInterrupted' } },
       initial: 'polling',
       states: {
         polling: {
@@ -108,19 +108,19 @@ export const evacuationMachine = setup({
             input: ({ context: { taskId, address } }) => ({ node: { taskId, address } }),
             onDone: [
               { guard: ({ event }) => event.output.length === 0, target: '#evacuation.done' },
-              { target: 'pausing', actions: { type: 'noteKernels', params: ({ event }) => event.output } },
+              { target: 'awaitingNextPoll', actions: { type: 'noteKernels', params: ({ event }) => event.output } },
             ],
-            onError: { target: 'pausing', actions: ['countFailure', reportTaskError('kernel.list_failed')] },
+            onError: { target: 'awaitingNextPoll', actions: ['countFailure', reportTaskError('kernel.list_failed')] },
           },
-          after: { kernelPollMs: { target: 'pausing', actions: ['countFailure', reportTaskTimeout('kernel.list_failed')] } },
+          after: { kernelPollMs: { target: 'awaitingNextPoll', actions: ['countFailure', reportTaskTimeout('kernel.list_failed')] } },
         },
-        pausing: {
-          always: { guard: or(['isQuiet', 'isUnobservable']), target: '#evacuation.saving' },
+        awaitingNextPoll: {
+          always: { guard: or(['isQuiet', 'isUnobservable']), target: '#evacuation.savingVariables' },
           after: { kernelPollEveryMs: 'polling' },
         },
       },
     },
-    saving: {
+    savingVariables: {
       tags: 'saving',
       meta: labels.saving,
       description: 'A failure is reported, but does not keep the container.',

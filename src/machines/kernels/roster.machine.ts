@@ -43,29 +43,29 @@ export const rosterMachine = setup({
 }).createMachine({
   id: 'roster',
   context: { roster: null, server: null, hasFailed: false },
-  initial: 'idle',
+  initial: 'awaitingJupyter',
   on: {
     'roster.changed': { target: '.deciding', actions: withEvent('noteRoster') },
     'route.changed': { target: '.deciding', actions: withEvent('noteRoute') },
   },
   states: {
-    idle: { meta: labels.idle },
-    deciding: { always: [{ guard: 'hasServer', target: 'sending' }, { target: 'idle' }] },
+    awaitingJupyter: { meta: labels.idle },
+    deciding: { always: [{ guard: 'hasServer', target: 'sending' }, { target: 'awaitingJupyter' }] },
     sending: {
       meta: labels.sending,
       invoke: {
         id: 'sendRoster',
         src: 'sendRoster',
         input: ({ context }) => ({ node: required(serverOf(context), 'a routed container'), roster: required(context.roster, 'a roster') }),
-        onDone: 'current',
+        onDone: 'upToDate',
         onError: {
-          target: 'sendingAgain',
+          target: 'retryingSend',
           actions: { type: 'reportRosterFailure', params: ({ event }) => ({ reason: reasonOf(event.error) }) },
         },
       },
-      after: { rosterMs: { target: 'sendingAgain', actions: { type: 'reportRosterFailure', params: { reason: timedOut } } } },
+      after: { rosterMs: { target: 'retryingSend', actions: { type: 'reportRosterFailure', params: { reason: timedOut } } } },
     },
-    sendingAgain: retryState('sending', labels.sending),
-    current: { meta: labels.current },
+    retryingSend: retryState('sending', labels.sending),
+    upToDate: { meta: labels.current },
   },
 });

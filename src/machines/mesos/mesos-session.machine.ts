@@ -78,8 +78,8 @@ export const mesosSessionMachine = setup({
       on: {
         'mesos.disconnected': { target: 'backingOff', actions: withEvent('noteReason') },
         'mesos.error': [
-          { guard: withEvent('isFrameworkGone'), target: 'tornDown', actions: withEvent('noteError') },
-          { guard: withEvent('isFailedOver'), target: 'failedOver', actions: withEvent('noteError') },
+          { guard: withEvent('isFrameworkGone'), target: 'frameworkRemoved', actions: withEvent('noteError') },
+          { guard: withEvent('isFailedOver'), target: 'superseded', actions: withEvent('noteError') },
           { target: 'backingOff', actions: withEvent('noteError') },
         ],
         'mesos.mastersKnown': { actions: assign({ masters: ({ event }) => event.urls }) },
@@ -115,13 +115,13 @@ export const mesosSessionMachine = setup({
         },
         subscribed: {
           tags: 'subscribed',
-          initial: 'hearing',
+          initial: 'receivingHeartbeats',
           states: {
-            hearing: { meta: labels.hearing, on: { 'mesos.heartbeatMissed': 'heartbeatMissed' } },
+            receivingHeartbeats: { meta: labels.hearing, on: { 'mesos.heartbeatMissed': 'heartbeatMissed' } },
             heartbeatMissed: {
               meta: labels.heartbeatMissed,
               description: 'The master missed its heartbeat. The subscription is dropped if this persists.',
-              on: { 'mesos.heardAgain': 'hearing' },
+              on: { 'mesos.heardAgain': 'receivingHeartbeats' },
             },
           },
           on: {
@@ -151,12 +151,12 @@ export const mesosSessionMachine = setup({
       entry: ['countFailure', { type: 'notify', params: ({ context }) => ({ type: 'session.lost', why: context.why }) }],
       after: { backoff: 'connected' },
     },
-    failedOver: {
+    superseded: {
       meta: labels.failedOver,
       description: 'Another scheduler subscribed with the same id. Resubscribing would make the two displace each other forever.',
       entry: { type: 'notify', params: ({ context }) => ({ type: 'session.failedOver', why: context.why }) },
     },
-    tornDown: {
+    frameworkRemoved: {
       meta: labels.tornDown,
       description: 'The framework was torn down or its failover timeout expired. A new id is needed.',
       entry: [{ type: 'notify', params: ({ context }) => ({ type: 'session.removed', why: context.why }) }, assign({ frameworkId: null })],

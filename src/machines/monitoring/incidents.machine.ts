@@ -64,7 +64,7 @@ export const incidentsMachine = setup({
           meta: labels.standby,
           on: {
             'cluster.observed': [
-              { guard: withEvent('isHealthyTakeover'), target: 'settling', actions: ['openTakeover', 'noteHealth'] },
+              { guard: withEvent('isHealthyTakeover'), target: 'confirmingRecovery', actions: ['openTakeover', 'noteHealth'] },
               { guard: withEvent('isUnhealthyTakeover'), target: 'recording', actions: 'openTakeover' },
               { guard: withEvent('isServing'), target: 'starting' },
             ],
@@ -97,9 +97,9 @@ export const incidentsMachine = setup({
         },
         recording: {
           meta: labels.recording,
-          on: { 'cluster.observed': { guard: withEvent('isHealthy'), target: 'settling', actions: 'noteHealth' } },
+          on: { 'cluster.observed': { guard: withEvent('isHealthy'), target: 'confirmingRecovery', actions: 'noteHealth' } },
         },
-        settling: {
+        confirmingRecovery: {
           meta: labels.settling,
           on: {
             'cluster.observed': [

@@ -49,11 +49,11 @@ export const loadMachine = setup({
         { type: 'stretchTimeouts', params: 1 },
         { type: 'notify', params: false },
       ],
-      initial: 'holding',
+      initial: 'awaitingRelief',
       states: {
-        holding: {
+        awaitingRelief: {
           description: 'The overload outlasts the pressure, so that the containers can catch up.',
-          on: { 'pressure.measured': { target: 'holding', reenter: true } },
+          on: { 'pressure.measured': { target: 'awaitingRelief', reenter: true } },
           after: { overloadHoldMs: '#load.recovered' },
         },
       },

@@ -32,16 +32,16 @@ export const storageMachine = setup({
 }).createMachine({
   id: 'storage',
   context: { nodes: [], turn: 0, probed: '' },
-  initial: 'unknown',
+  initial: 'awaitingContainers',
   on: { 'nodes.changed': { actions: 'noteNodes' } },
   states: {
-    unknown: { meta: labels.unknown, on: { 'nodes.changed': { target: 'probing', actions: 'noteNodes' } } },
+    awaitingContainers: { meta: labels.unknown, on: { 'nodes.changed': { target: 'probing', actions: 'noteNodes' } } },
     probing: {
       meta: labels.asking,
       initial: 'deciding',
       states: {
-        deciding: { always: [{ guard: 'hasNodes', target: 'asking' }, { target: '#storage.unknown' }] },
-        asking: {
+        deciding: { always: [{ guard: 'hasNodes', target: 'awaitingResult' }, { target: '#storage.awaitingContainers' }] },
+        awaitingResult: {
           entry: 'noteProbedNode',
           invoke: {
             id: 'probeStorage',
@@ -49,7 +49,7 @@ export const storageMachine = setup({
             input: ({ context }) => ({ node: nodeToProbe(context) }),
             onDone: [
               { guard: ({ event }) => event.output === 'available', target: '#storage.available', actions: 'nextTurn' },
-              { target: '#storage.unseen', actions: 'nextTurn' },
+              { target: '#storage.containerUnreachable', actions: 'nextTurn' },
             ],
             onError: {
               target: '#storage.unavailable',
@@ -66,7 +66,7 @@ export const storageMachine = setup({
                 actions: { type: 'notify', params: { type: 'storage.changed', available: false, why: 'it does not answer in time' } },
               },
               // The container was removed during the probe, so the timeout says nothing about the storage.
-              { target: '#storage.unseen', actions: 'nextTurn' },
+              { target: '#storage.containerUnreachable', actions: 'nextTurn' },
             ],
           },
         },
@@ -77,7 +77,7 @@ export const storageMachine = setup({
       entry: { type: 'notify', params: { type: 'storage.changed', available: true, why: '' } },
       after: { storageProbeEveryMs: 'probing' },
     },
-    unseen: {
+    containerUnreachable: {
       meta: labels.unseen,
       description: 'The probed container is unresponsive, so another one is tried.',
       after: { storageProbeRetryMs: 'probing' },

@@ -23,8 +23,8 @@ test('a move closes the route, disconnects the gateways and stops Jupyter, then 
   assert.deepEqual(column(frames, 'infra etcd', 'epoch'), ['1: a', '1: a', '2: closed', '2: closed', '2: closed', '2: closed', '3: b']);
   assert.deepEqual(column(frames, 'daemon', 'what').slice(1), [
     'open, looking',
-    'gateways: lettingGo, Jupyter: stopping',
-    'gateways: lettingGo, Jupyter: stopping',
+    'gateways: awaitingConfirmation, Jupyter: stopping',
+    'gateways: awaitingConfirmation, Jupyter: stopping',
     'gateways: followed, Jupyter: stopping',
     'opening',
     'open, looking',
@@ -36,8 +36,8 @@ test('a partitioned gateway stops forwarding before its lease expires, and the d
   const frames = framesOf('silent-gateway');
   assert.deepEqual(column(frames, 'gateway', 'what').slice(3), ['serves a', 'not forwarding', 'not forwarding']);
   assert.deepEqual(column(frames, 'daemon', 'what').slice(3), [
-    'gateways: lettingGo, Jupyter: stopping',
-    'gateways: lettingGo, Jupyter: stopping',
+    'gateways: awaitingConfirmation, Jupyter: stopping',
+    'gateways: awaitingConfirmation, Jupyter: stopping',
     'gateways: followed, Jupyter: stopping',
   ]);
 });

@@ -125,7 +125,7 @@ class Run {
 
   #note(line: DecisionEvent): void {
     const { daemons, containers } = this.world;
-    const active = daemons.places.map((place) => daemons.actorOf(place)?.getSnapshot()).findLast((each) => each?.hasTag('serving'));
+    const active = daemons.places.map((place) => daemons.actorOf(place)?.getSnapshot()).findLast((each) => each?.hasTag('managing'));
     const living = new Set(containers.living.map(({ taskId }) => taskId));
     for (const [k, taskId] of active?.context.names.entries() ?? []) {
       if (taskId === null) continue;

@@ -168,7 +168,7 @@ test('the disk guard reports a move that the statechart would drop, and a deferr
   simulate(async (site) => {
     const { leader, followers, context } = site;
     const events: RegentEvent[] = [];
-    const snapshot = { context: { ...context, size: 5 }, hasTag: (tag: string) => tag === 'serving', can: () => false };
+    const snapshot = { context: { ...context, size: 5 }, hasTag: (tag: string) => tag === 'managing', can: () => false };
     const guard = createDiskGuard({ getSnapshot: () => snapshot, send: () => undefined }, 1e9, (event) => events.push(event));
     const usages = [{ id: leader, freeBytes: 0, writtenBytes: 1e9 }, ...followers.map((id) => ({ id, freeBytes: 9e9, writtenBytes: 0 }))];
     guard(usages);

@@ -187,7 +187,7 @@ const contextOf = ({ to }: Step): ClusterContext => to.context as ClusterContext
 const reportsOf = (step: Step): readonly ContainerReport[] => Object.values(contextOf(step).reports);
 const sentOf = (step: Step, type: string): readonly AnyEventObject[] =>
   step.toldChildren.flatMap(({ event }) => (event.type === type ? [event] : []));
-const isServing = ({ to }: Step): boolean => to.matches('serving');
+const isServing = ({ to }: Step): boolean => to.matches('managing');
 const isEvent = (step: Step, type: string): boolean => step.move?.kind === 'event' && step.move.event.type === type;
 const isFormed = ({ names, listed }: ClusterContext): boolean => listed.length > 0 || names.some((holder) => holder !== null);
 /** Task ids of the containers whose etcd responded, and that have not been lost, abandoned or replaced since. */
@@ -240,7 +240,7 @@ function novelty(run: Run): readonly string[] {
     // The maintenance region depends on the reports and not on other regions, so it is not paired with them.
     ...leaves.filter(isMaintenance),
     ...leaves
-      .filter((leaf) => /seekingRoom/.test(leaf))
+      .filter((leaf) => /awaitingRebalanceOffer/.test(leaf))
       .map((leaf) => `${leaf}, can switch over ${switchoverObstacle(context, b) === null}`),
     context.removal === null ? 'no removal' : `removal by ${context.removal.cause}, allowed ${canRemove(context)}`,
     ...others.flatMap((one) => others.map((other) => `${one} and ${other}`)),
@@ -248,7 +248,7 @@ function novelty(run: Run): readonly string[] {
       .filter((leaf) => /session|leadership|agents/.test(leaf))
       .flatMap((leaf) => phases.slice(0, 1).map((phase) => `${leaf} with ${phase}`)),
     ...leaves
-      .filter((leaf) => /naming/.test(leaf))
+      .filter((leaf) => /hostnames/.test(leaf))
       .map((leaf) => {
         const waits = members.some(({ taskId }) => taskId === context.leader?.taskId && taskId !== context.names[0]);
         const none = context.names.every((holder) => holder === null) ? ', none given' : '';
@@ -327,16 +327,16 @@ describeStatechart(clusterMachine.provide({ delays: { overloadGraceMs } }) as un
   shape: () => null,
   novelty,
   silent: {
-    'cluster.paused.recording after storeMs': 'what is waited for stands on the state',
+    'cluster.paused.savingPause after storeMs': 'what is waited for stands on the state',
     'cluster.paused.resuming after storeMs': 'what is waited for stands on the state',
-    'cluster.serving.maintenance.recording after storeMs': 'what is waited for stands on the state',
+    'cluster.managing.maintenance.savingCommand after storeMs': 'what is waited for stands on the state',
   },
   rests: [],
-  ends: ['tornDown', 'notTornDown', 'deposed', 'refused'],
+  ends: ['tornDown', 'teardownFailed', 'deposed', 'sizeMismatch'],
   // Container actors never fail, as their own model shows.
   failures: { container: [] },
   spawned: ({ snapshot }) =>
-    snapshot.matches('serving') ? Array.from({ length: (snapshot.context as ClusterContext).size }, (_, slot) => `container-${slot}`) : [],
+    snapshot.matches('managing') ? Array.from({ length: (snapshot.context as ClusterContext).size }, (_, slot) => `container-${slot}`) : [],
   laws: {
     'the roster lists every container that may run kernels, and none that is known to be dead': () => (step) => {
       if (!isServing(step)) return;
@@ -460,10 +460,10 @@ describeStatechart(clusterMachine.provide({ delays: { overloadGraceMs } }) as un
       return (step) => {
         if (
           isEvent(step, 'offers.received') &&
-          (step.from.matches({ serving: { session: 'subscribed' } }) ||
-            step.from.matches({ serving: { session: 'recording' } }) ||
-            step.from.matches({ serving: { session: 'removed' } }) ||
-            step.from.matches({ serving: { session: 'recordingAgain' } }))
+          (step.from.matches({ managing: { session: 'subscribed' } }) ||
+            step.from.matches({ managing: { session: 'savingFrameworkId' } }) ||
+            step.from.matches({ managing: { session: 'frameworkRemoved' } }) ||
+            step.from.matches({ managing: { session: 'retryingSave' } }))
         ) {
           open = [...open, ...((step.move as { event: AnyEventObject }).event['offers'] as PlacementOffer[])];
         }
@@ -500,7 +500,7 @@ describeStatechart(clusterMachine.provide({ delays: { overloadGraceMs } }) as un
             held.map(({ offerId }) => offerId),
             'offers that are neither used nor declined',
           );
-        if (step.to.matches({ serving: { session: 'subscribed' } })) assert.deepEqual(held, []);
+        if (step.to.matches({ managing: { session: 'subscribed' } })) assert.deepEqual(held, []);
       };
     },
     'a resource shortage is reported with figures, and shown as a state while it lasts': () => {
@@ -508,7 +508,7 @@ describeStatechart(clusterMachine.provide({ delays: { overloadGraceMs } }) as un
       return (step) => {
         if (!isServing(step)) return;
         const { shortage } = contextOf(step);
-        assert.equal(step.to.matches({ serving: { placement: 'tooFewResources' } }), shortage !== '');
+        assert.equal(step.to.matches({ managing: { placement: 'awaitingResources' } }), shortage !== '');
         if (shortage !== said && shortage !== '')
           assert.ok(fieldsOf(step, 'mesos.resources_insufficient').some(({ reason }) => reason === shortage));
         said = shortage;
@@ -520,7 +520,7 @@ describeStatechart(clusterMachine.provide({ delays: { overloadGraceMs } }) as un
         if (!isServing(step)) return;
         const { launchFailures } = contextOf(step);
         const distrusted = avoidedAgents(launchFailures);
-        assert.equal(step.to.matches({ serving: { agents: 'distrusted' } }), distrusted.length > 0);
+        assert.equal(step.to.matches({ managing: { agents: 'avoidingFailedAgents' } }), distrusted.length > 0);
         for (const agentId of distrusted)
           assert.equal(fieldsOf(step, 'agent.avoided').filter(({ agent }) => agent === agentId).length, known.includes(agentId) ? 0 : 1);
         for (const agentId of known) {
@@ -548,19 +548,19 @@ describeStatechart(clusterMachine.provide({ delays: { overloadGraceMs } }) as un
     'offers are revived when a container needs one, but a Jupyter failover goes first': () => (step) => {
       if (!isServing(step)) return;
       const { reports, shortage, leader, route } = contextOf(step);
-      const isSeeking = step.to.matches({ serving: { placement: 'seekingOffers' } });
-      const isLetting = step.to.matches({ serving: { placement: 'lettingJupyterMove' } });
+      const isSeeking = step.to.matches({ managing: { placement: 'awaitingOffers' } });
+      const isLetting = step.to.matches({ managing: { placement: 'awaitingFailover' } });
       const lacksOne = reportsOf(step).some(({ phase }) => phase === 'wanted');
       assert.equal(isSeeking || isLetting, lacksOne && shortage === '');
-      if (isLetting && !step.from.matches({ serving: { placement: 'lettingJupyterMove' } })) {
+      if (isLetting && !step.from.matches({ managing: { placement: 'awaitingFailover' } })) {
         const isServed = Object.values(reports).some(({ taskId, phase }) => taskId === route.container && phase !== 'lost');
         assert.ok(leader?.taskId !== route.container || !isServed);
       }
-      const wasSeeking = step.from.matches({ serving: { placement: 'seekingOffers' } });
+      const wasSeeking = step.from.matches({ managing: { placement: 'awaitingOffers' } });
       if (isSeeking && !wasSeeking) assert.ok(sentOf(step, 'offers.revive').length > 0);
     },
     'a status update goes to the container that owns the task, and an orphan task is killed': () => (step) => {
-      if (!isEvent(step, 'task.changed') || !step.from.matches('serving')) return;
+      if (!isEvent(step, 'task.changed') || !step.from.matches('managing')) return;
       const { news } = (step.move as { event: AnyEventObject }).event as unknown as { news: { taskId: string; phase: string } };
       const owner = Object.values((step.from.context as ClusterContext).reports).find(
         ({ taskId, phase }) => taskId === news.taskId && phase !== 'wanted' && phase !== 'lost',
@@ -640,7 +640,7 @@ describeStatechart(clusterMachine.provide({ delays: { overloadGraceMs } }) as un
           else assert.ok(holders.length >= before.filter((holder) => holder !== null).length, 'a name is forgotten');
         }
         const leading = Object.values(reports).find(({ taskId }) => taskId === leader?.taskId);
-        if (step.to.matches({ serving: { naming: 'current' } }) && (leading?.phase === 'member' || leading?.phase === 'joining'))
+        if (step.to.matches({ managing: { hostnames: 'upToDate' } }) && (leading?.phase === 'member' || leading?.phase === 'joining'))
           assert.equal(names[0], leader?.taskId);
       };
     },
@@ -648,7 +648,7 @@ describeStatechart(clusterMachine.provide({ delays: { overloadGraceMs } }) as un
       let has: Record<string, string> = {};
       return (step) => {
         // The result of an audit replaces what was known, but only once the audit has finished.
-        const isAudited = step.from.matches({ serving: { naming: 'auditing' } }) && !step.to.matches({ serving: { naming: 'auditing' } });
+        const isAudited = step.from.matches({ managing: { hostnames: 'auditing' } }) && !step.to.matches({ managing: { hostnames: 'auditing' } });
         if (isAudited && (step.move?.kind === 'wait' || step.answered?.slot === 'publishNames')) has = {};
         // All containers have died with their tables, although the model reuses their task ids.
         if (step.answered?.slot === 'clearNames' && step.move?.kind === 'answer') has = {};
@@ -674,7 +674,7 @@ describeStatechart(clusterMachine.provide({ delays: { overloadGraceMs } }) as un
             nodes.map(({ taskId }) => taskId).toSorted(),
             present
               .map(({ taskId }) => taskId)
-              .filter((taskId) => has[taskId] !== table || step.to.matches({ serving: { naming: 'auditing' } }))
+              .filter((taskId) => has[taskId] !== table || step.to.matches({ managing: { hostnames: 'auditing' } }))
               .toSorted(),
           );
           assert.ok(nodes.length > 0);
@@ -705,11 +705,11 @@ describeStatechart(clusterMachine.provide({ delays: { overloadGraceMs } }) as un
     'the hosts tables are audited periodically':
       () =>
       ({ to }, run) => {
-        if (to.matches({ serving: { naming: 'current' } }))
-          assert.ok(run.pending.includes('xstate.after.namesAuditMs.cluster.serving.naming.current'));
+        if (to.matches({ managing: { hostnames: 'upToDate' } }))
+          assert.ok(run.pending.includes('xstate.after.namesAuditMs.cluster.managing.hostnames.upToDate'));
       },
     'every actor that depends on the set of containers is notified of each change': () => (step) => {
-      if (!isEvent(step, 'container.changed') || !step.from.matches('serving')) return;
+      if (!isEvent(step, 'container.changed') || !step.from.matches('managing')) return;
       const presentOr = (isInitialMember: (report: ContainerReport) => boolean): readonly string[] =>
         reportsOf(step)
           .filter(({ address }) => address !== null)
@@ -735,8 +735,8 @@ describeStatechart(clusterMachine.provide({ delays: { overloadGraceMs } }) as un
         sentOf(step, 'container.gone').map((event) => event['taskId'] as unknown),
         [
           ...(phase === 'lost' ? [taskId] : []),
-          ...(step.to.matches({ serving: { membership: 'beginningAnew' } }) &&
-          !step.from.matches({ serving: { membership: 'beginningAnew' } })
+          ...(step.to.matches({ managing: { membership: 'recreatingEtcd' } }) &&
+          !step.from.matches({ managing: { membership: 'recreatingEtcd' } })
             ? [(step.from.context as ClusterContext).route.container].filter((container) => container !== null)
             : []),
         ],
@@ -752,7 +752,7 @@ describeStatechart(clusterMachine.provide({ delays: { overloadGraceMs } }) as un
       const expected = Object.values((step.from.context as ClusterContext).reports)
         .filter(({ taskId }) => named.includes(taskId))
         .map(({ slot }) => `container-${slot}`);
-      if (step.from.matches('serving')) assert.deepEqual(starts.map(({ id }) => id).toSorted(), expected.toSorted());
+      if (step.from.matches('managing')) assert.deepEqual(starts.map(({ id }) => id).toSorted(), expected.toSorted());
       for (const { event: start } of starts) assert.equal(start['initialClusterState'], event.type === 'member.start' ? 'existing' : 'new');
     },
     'only a responsive voter is notified that it has joined': () => (step) => {
@@ -772,13 +772,13 @@ describeStatechart(clusterMachine.provide({ delays: { overloadGraceMs } }) as un
     'the quorum counts as lost only if etcd has no leader for the timeout, or its majority is dead': () => {
       let sinceMs: number | null = null;
       return (step) => {
-        if (!isServing(step) || step.to.matches({ serving: { leadership: 'settled' } })) sinceMs = null;
+        if (!isServing(step) || step.to.matches({ managing: { leadership: 'elected' } })) sinceMs = null;
         else sinceMs ??= step.atMs;
-        if (!step.to.matches({ serving: { membership: 'quorumLost' } }) || step.from.matches({ serving: { membership: 'quorumLost' } }))
+        if (!step.to.matches({ managing: { membership: 'quorumLost' } }) || step.from.matches({ managing: { membership: 'quorumLost' } }))
           return;
         // If the majority is known to be dead, the timeout does not apply.
         if (step.answered?.slot === 'rebuildEtcd') return assert.partialDeepStrictEqual(step.move, { output: { kind: 'unconfirmed' } });
-        const isRetrying = step.from.matches({ serving: { membership: { rebuilding: 'askingAgain' } } });
+        const isRetrying = step.from.matches({ managing: { membership: { forcingNewCluster: 'retryingForce' } } });
         assert.ok(isRetrying ? hasDeadMajority(contextOf(step)) : sinceMs !== null && step.atMs - sinceMs >= limits.quorumLossMs);
         if (!isRetrying && contextOf(step).isOverloaded && mayLive(contextOf(step)).length >= size)
           assert.ok(step.atMs - (sinceMs ?? 0) >= limits.quorumLossMs + overloadGraceMs, 'the members may only be slow');
@@ -790,8 +790,8 @@ describeStatechart(clusterMachine.provide({ delays: { overloadGraceMs } }) as un
     },
     'a new etcd cluster is bootstrapped as soon as all old members are dead, and not before': () => (step) => {
       const context = contextOf(step);
-      const begins = step.to.matches({ serving: { membership: 'beginningAnew' } });
-      if (begins && !step.from.matches({ serving: { membership: 'beginningAnew' } })) {
+      const begins = step.to.matches({ managing: { membership: 'recreatingEtcd' } });
+      if (begins && !step.from.matches({ managing: { membership: 'recreatingEtcd' } })) {
         assert.equal(Object.keys(context.reports).length, context.size, 'a slot has not reported yet');
         assert.deepEqual(mayLive(context), [], 'a member may still be running');
         assert.equal(fieldsOf(step, 'etcd.all_members_lost').length, 1);
@@ -810,7 +810,7 @@ describeStatechart(clusterMachine.provide({ delays: { overloadGraceMs } }) as un
         assert.ok(begins, 'all members are dead, but no new cluster is bootstrapped');
     },
     'when Mesos removes the framework, the route closes, offers are dropped, and every container is notified': () => (step) => {
-      if (!isEvent(step, 'session.removed') || !step.from.matches('serving')) return;
+      if (!isEvent(step, 'session.removed') || !step.from.matches('managing')) return;
       const context = step.from.context as ClusterContext;
       assert.deepEqual(contextOf(step).heldOffers, []);
       assert.equal(sentOf(step, 'framework.removed').length, Object.keys(context.reports).length);
@@ -823,13 +823,13 @@ describeStatechart(clusterMachine.provide({ delays: { overloadGraceMs } }) as un
     'the id that replaces a removed framework is stored only after the executor shutdown period': () => {
       let removedAtMs: number | null = null;
       return (step) => {
-        if (isEvent(step, 'session.removed') && step.from.matches('serving')) removedAtMs = step.atMs;
+        if (isEvent(step, 'session.removed') && step.from.matches('managing')) removedAtMs = step.atMs;
         for (const { slot } of step.started)
           if (slot === 'saveFrameworkId' && removedAtMs !== null) assert.ok(step.atMs - removedAtMs >= limits.executorShutdownMs);
       };
     },
     'the tasks of a lost agent are reconciled': () => (step) => {
-      if (!isEvent(step, 'agent.failed') || !step.from.matches('serving')) return;
+      if (!isEvent(step, 'agent.failed') || !step.from.matches('managing')) return;
       const there = Object.values((step.from.context as ClusterContext).reports).filter(
         ({ agentId, phase }) => agentId === 'agent0' && phase !== 'wanted',
       );
@@ -843,7 +843,7 @@ describeStatechart(clusterMachine.provide({ delays: { overloadGraceMs } }) as un
       const leads = Object.values(reports).some(
         (report) => report.taskId === leader?.taskId && report.address !== null && isProvisioned(report),
       );
-      if (isEvent(step, 'storage.changed') && step.to.matches({ serving: { storage: 'available' } })) {
+      if (isEvent(step, 'storage.changed') && step.to.matches({ managing: { storage: 'available' } })) {
         if ((step.move as { event: AnyEventObject }).event['available'] === true)
           assert.equal(sentOf(step, 'leader.changed').length, leads ? 1 : 0);
       }
@@ -855,16 +855,16 @@ describeStatechart(clusterMachine.provide({ delays: { overloadGraceMs } }) as un
       else if (isServing(step)) assert.equal(sentOf(step, 'load.changed').length, size + 2);
     },
     'an unused offer is declined at once': () => (step) => {
-      if (!isEvent(step, 'offer.unused') || !step.from.matches('serving')) return;
+      if (!isEvent(step, 'offer.unused') || !step.from.matches('managing')) return;
       assert.deepEqual(step.toldChildren, [{ id: 'mesosSession', event: { type: 'offers.decline', offerIds: ['O1'], refuseSeconds: 0 } }]);
     },
     'a deposed daemon reports the loss of its lease and stops': () => (step) => {
-      if (!isEvent(step, 'daemon.deposed') || !step.from.matches('serving')) return;
+      if (!isEvent(step, 'daemon.deposed') || !step.from.matches('managing')) return;
       assert.equal(step.to.value, 'deposed');
       assert.deepEqual(fieldsOf(step, 'daemon.lease_lost'), [{ reason: 'the lease ran out' }]);
     },
     'an unresponsive leader is evicted if the other members form a quorum': () => (step) => {
-      if (!isEvent(step, 'leader.silent') || !step.from.matches('serving')) return;
+      if (!isEvent(step, 'leader.silent') || !step.from.matches('managing')) return;
       const context = step.from.context as ClusterContext;
       const silent = context.listed.find(({ id }) => id === ((step.move as { event: AnyEventObject }).event['memberId'] as string))?.name;
       const owner = Object.values(context.reports).find(({ taskId }) => taskId === silent);
@@ -875,20 +875,20 @@ describeStatechart(clusterMachine.provide({ delays: { overloadGraceMs } }) as un
       );
     },
     'an unresponsive container is evicted only while the others form a quorum': () => (step) => {
-      if (!isEvent(step, 'container.silent') || !step.from.matches('serving')) return;
+      if (!isEvent(step, 'container.silent') || !step.from.matches('managing')) return;
       const { listed, reports } = step.from.context as ClusterContext;
       const condemned = step.toldChildren.filter(({ event }) => event.type === 'condemn').map(({ id }) => id);
       const isKnown = Object.values(reports).some(({ taskId }) => taskId === a);
       assert.deepEqual(condemned, isKnown && !mayBeSlow(contextOf(step), a) && canLose(listed, aliveIn(step.from.context as ClusterContext), [a]) ? ['container-0'] : []);
     },
     'the failover actor is notified at once if Jupyter dies, but not if another service does': () => (step) => {
-      if (!isEvent(step, 'container.died') || !step.from.matches('serving')) return;
+      if (!isEvent(step, 'container.died') || !step.from.matches('managing')) return;
       const { taskId, service } = (step.move as { event: AnyEventObject }).event as unknown as { taskId: string; service: string };
       const told = step.toldChildren.filter(({ event }) => event.type === 'jupyter.died').map(({ id, event }) => [id, event['taskId']]);
       assert.deepEqual(told, service === 'jupyter' ? [['failover', taskId]] : []);
     },
     "an eviction request goes to the container's actor, or is confirmed at once if no actor owns the task": () => (step) => {
-      if (!isEvent(step, 'service.condemn') || !step.from.matches('serving')) return;
+      if (!isEvent(step, 'service.condemn') || !step.from.matches('managing')) return;
       const { taskId } = (step.move as { event: AnyEventObject }).event as unknown as { taskId: string };
       const owner = Object.values((step.from.context as ClusterContext).reports).find((known) => known.taskId === taskId);
       const told = owner === undefined ? [['failover', 'container.gone']] : [[`container-${owner.slot}`, 'condemn']];
@@ -902,8 +902,8 @@ describeStatechart(clusterMachine.provide({ delays: { overloadGraceMs } }) as un
       if (step.answered?.slot !== 'loadCluster' || step.move?.kind !== 'answer') return;
       const { names, commands, intents } = step.move.output as StoredCluster;
       const { size: before } = step.from.context as ClusterContext;
-      assert.equal(step.to.value === 'refused', commands.size === null && names.length !== 0 && names.length !== before);
-      if (step.to.value === 'refused') return assert.deepEqual([step.started, step.toldChildren], [[], []]);
+      assert.equal(step.to.value === 'sizeMismatch', commands.size === null && names.length !== 0 && names.length !== before);
+      if (step.to.value === 'sizeMismatch') return assert.deepEqual([step.started, step.toldChildren], [[], []]);
       // During a scale-down, the size includes the surplus containers that are still stored.
       const wanted = commands.size === null ? before : Math.max(commands.size, ...intents.map(({ slot }) => slot + 1));
       assert.equal(contextOf(step).size, wanted);

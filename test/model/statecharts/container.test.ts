@@ -81,29 +81,29 @@ const intentOf = ({ input: given }: Effect): LaunchIntent => (given as { intent:
 
 /** The phase that is reported in each state. */
 const phases: readonly (readonly [object | string, ContainerReport['phase']])[] = [
-  ['wanted', 'wanted'],
+  ['awaitingOffer', 'wanted'],
   ['offered', 'launching'],
-  ['wantedAgain', 'launching'],
+  ['retryingOffer', 'launching'],
   ['launching', 'launching'],
   ['adopting', 'launching'],
   [{ alive: 'provisioning' }, 'provisioning'],
-  [{ alive: 'provisioningAgain' }, 'provisioning'],
-  [{ alive: 'pinned' }, 'provisioning'],
-  [{ alive: 'pinnedAgain' }, 'provisioning'],
+  [{ alive: 'retryingProvision' }, 'provisioning'],
+  [{ alive: 'savingHostKey' }, 'provisioning'],
+  [{ alive: 'retryingSave' }, 'provisioning'],
   [{ alive: 'joiningEtcd' }, 'joining'],
   [{ alive: 'member' }, 'member'],
-  ['condemned', 'condemned'],
-  ['outOfReach', 'outOfReach'],
+  ['evicting', 'condemned'],
+  ['unreachable', 'outOfReach'],
   ['abandoned', 'abandoned'],
-  ['ending', 'ending'],
+  ['stoppingWithFramework', 'ending'],
   ['replacing', 'lost'],
-  ['replacingAgain', 'lost'],
-  ['holdingBack', 'lost'],
+  ['retryingCleanup', 'lost'],
+  ['backingOff', 'lost'],
 ];
 
 /** Bounds the search: the load matters only during the setup, and is explored for the first incarnation. */
 const dependsOnLoad = ({ value, context }: Step['to']): boolean =>
-  (context as Context).failures === 0 && /launching|provisioning|starting|catchingUp/.test(JSON.stringify(value));
+  (context as Context).failures === 0 && /launching|provisioning|retryingProvision|startingEtcd|retryingStart|catchingUp/.test(JSON.stringify(value));
 
 // The container still sends events to a node watch that has failed, and XState warns about each one.
 mock.method(console, 'warn', () => undefined);
@@ -170,7 +170,7 @@ describeStatechart(containerMachine, {
     hostKeyFingerprint,
     keepsJupyter,
     etcdStarted,
-    /alive|outOfReach|condemned/.test(JSON.stringify(value)) ? Math.min(attempts, 5) : 0,
+    /alive|unreachable|evicting/.test(JSON.stringify(value)) ? Math.min(attempts, 5) : 0,
   ],
   maxTimings: fewTimings,
   alike: {
@@ -180,21 +180,21 @@ describeStatechart(containerMachine, {
     taskId: 'what is said of its task is made out of it, and of another task it never is',
   },
   rests: [
-    'wanted',
+    'awaitingOffer',
     // The cluster chart bounds this wait.
-    'launching.late',
-    'alive.joiningEtcd.waitingForTurn',
+    'launching.overdue',
+    'alive.joiningEtcd.awaitingTurn',
     'alive.member.follower',
     'alive.member.leader.promoting',
     'alive.member.leader.hostingJupyter',
     'alive.member.leader.demoting',
-    'condemned.waiting',
-    'outOfReach',
+    'evicting.awaitingQuorum',
+    'unreachable',
     'abandoned',
   ],
   goesOn: ['nodeWatch'],
   silent: {
-    'container.condemned.killing after killMs': 'that the container is given up has been told; only the order is given again',
+    'container.evicting.killing after killMs': 'that the container is given up has been told; only the order is given again',
   },
   laws: {
     'a task is launched only after its intent is stored, at most once, and never if it was adopted': () => {
@@ -232,7 +232,7 @@ describeStatechart(containerMachine, {
       const follow = trackTaskPhase();
       return (step) => {
         const phase = follow(step);
-        if (!step.started.some(({ slot }) => slot === 'cleanUp') || step.from.matches('replacingAgain')) return;
+        if (!step.started.some(({ slot }) => slot === 'cleanUp') || step.from.matches('retryingCleanup')) return;
         if (step.from.matches({ abandoned: 'fencing' }) && step.move?.kind === 'wait') return;
         assert.ok(phase === 'ended' || phase === 'unreachable' || phase === 'unknown', `replaced although Mesos reported ${String(phase)}`);
         const { etcdStarted } = contextOf(step);
@@ -246,7 +246,7 @@ describeStatechart(containerMachine, {
       return (step) => {
         const phase = follow(step);
         if (step.move?.kind === 'event' && step.move.event.type === 'member.removed') removedMs = Math.min(removedMs, step.atMs);
-        const wasUnreachable = step.from.matches('abandoned') || step.from.matches('outOfReach');
+        const wasUnreachable = step.from.matches('abandoned') || step.from.matches('unreachable');
         if (!wasUnreachable || !(step.from.context as Context).etcdStarted || phase === 'ended') return;
         if (step.to.matches('replacing') || !contextOf(step).etcdStarted) assert.ok(step.atMs - removedMs >= limits.leaseExpiryMs);
       };
@@ -254,25 +254,25 @@ describeStatechart(containerMachine, {
     'after the framework is removed, status updates are ignored until the task is reconciled': () => {
       let sinceMs: number | null = null;
       return ({ from, to, atMs, told }) => {
-        if (to.matches('ending') && !from.matches('ending')) sinceMs = atMs;
-        if (!from.matches('ending') || to.matches('ending')) return;
+        if (to.matches('stoppingWithFramework') && !from.matches('stoppingWithFramework')) sinceMs = atMs;
+        if (!from.matches('stoppingWithFramework') || to.matches('stoppingWithFramework')) return;
         assert.equal(atMs - (sinceMs ?? atMs), limits.executorShutdownMs);
-        assert.ok(to.matches('outOfReach'));
+        assert.ok(to.matches('unreachable'));
         assert.equal(told.filter(({ type }) => type === 'container.doubtful').length, 1);
       };
     },
     'a container whose framework is removed does nothing more with its task': () => (step) => {
       if (step.move?.kind !== 'event' || step.move.event.type !== 'framework.removed') return;
-      const hasTask = ['launching', 'adopting', 'alive', 'condemned', 'outOfReach', 'abandoned', 'ending'].some((state) =>
+      const hasTask = ['launching', 'adopting', 'alive', 'evicting', 'unreachable', 'abandoned', 'stoppingWithFramework'].some((state) =>
         step.from.matches(state as never),
       );
-      assert.equal(step.to.matches('ending'), hasTask);
+      assert.equal(step.to.matches('stoppingWithFramework'), hasTask);
       if (hasTask) assert.deepEqual(step.started, []);
     },
     'a rescinded offer is neither used nor declined': () => (step) => {
       if (step.move?.kind !== 'event' || step.move.event.type !== 'offer.void' || !step.from.matches('offered')) return;
       const isOurs = !/9/.test(JSON.stringify(step.move.event['which']));
-      assert.equal(step.to.matches('wantedAgain'), isOurs);
+      assert.equal(step.to.matches('retryingOffer'), isOurs);
       assert.equal(step.told.filter(({ type }) => type === 'offer.unused').length, 0);
     },
     'an unknown status during the launch does not count as a death':
@@ -280,7 +280,7 @@ describeStatechart(containerMachine, {
       ({ move, from, to }) => {
         if (move?.kind !== 'event' || move.event.type !== 'task.changed') return;
         if ((move.event['news'] as { phase: string }).phase !== 'unknown') return;
-        if (from.matches({ launching: 'accepting' }) || from.matches({ launching: 'accepted' })) assert.deepEqual(to.value, from.value);
+        if (from.matches({ launching: 'accepting' }) || from.matches({ launching: 'awaitingTask' })) assert.deepEqual(to.value, from.value);
       },
     'a status update for another task changes nothing':
       () =>
@@ -300,8 +300,8 @@ describeStatechart(containerMachine, {
         if (
           move?.kind === 'event' &&
           move.event.type === 'etcd.start' &&
-          !step.from.matches({ alive: { joiningEtcd: 'starting' } }) &&
-          !step.from.matches({ alive: { joiningEtcd: 'startingAgain' } })
+          !step.from.matches({ alive: { joiningEtcd: 'startingEtcd' } }) &&
+          !step.from.matches({ alive: { joiningEtcd: 'retryingStart' } })
         )
           told = String(move.event['initialCluster']);
         for (const { slot, input: given } of step.started) {
@@ -314,7 +314,7 @@ describeStatechart(containerMachine, {
     'every kill of a member needs its own authorization': () => {
       let isGranted = false;
       return (step) => {
-        if (step.move?.kind === 'event' && step.move.event.type === 'kill.granted' && step.from.matches({ condemned: 'waiting' }))
+        if (step.move?.kind === 'event' && step.move.event.type === 'kill.granted' && step.from.matches({ evicting: 'awaitingQuorum' }))
           isGranted = true;
         for (const { slot, input: given } of step.started) {
           if (slot !== 'killTask') continue;
@@ -349,7 +349,7 @@ describeStatechart(containerMachine, {
         keeps ??= contextOf(step).keepsJupyter;
         if (step.answered?.slot === 'provision' && step.answered.state === 'done') keeps = true;
         if (step.move?.kind === 'event' && step.move.event.type === 'jupyter.exposed') keeps = true;
-        if (step.to.matches('outOfReach')) keeps = true;
+        if (step.to.matches('unreachable')) keeps = true;
         for (const { slot, input: given } of step.started)
           if (slot === 'provision') assert.equal((given as { keepsJupyter: boolean }).keepsJupyter, keeps);
       };
@@ -379,24 +379,24 @@ describeStatechart(containerMachine, {
       const asks = step.told.filter(({ type }) => type === 'container.doubtful');
       const { taskId, agentId } = contextOf(step);
       for (const ask of asks) assert.deepEqual([ask['taskId'], ask['agentId']], [taskId, agentId]);
-      if (step.to.matches({ launching: 'doubtful' }) && step.move?.kind !== 'event') {
+      if (step.to.matches({ launching: 'unconfirmed' }) && step.move?.kind !== 'event') {
         assert.deepEqual(
           asks.map((ask) => ask['offerId']),
           ['O1'],
         );
       }
-      if (step.move?.kind === 'wait' && (step.to.matches('adopting') || step.to.matches('outOfReach'))) assert.equal(asks.length, 1);
+      if (step.move?.kind === 'wait' && (step.to.matches('adopting') || step.to.matches('unreachable'))) assert.equal(asks.length, 1);
     },
     'no more kills are sent once the master has accepted the allowed number': () => {
       let accepted = 0;
       return ({ from, answered, started }) => {
-        if (!from.matches('condemned')) accepted = 0;
+        if (!from.matches('evicting')) accepted = 0;
         if (answered?.slot === 'killTask' && answered.state === 'done') accepted += 1;
         if (started.some(({ slot }) => slot === 'killTask')) assert.ok(accepted < limits.killAttempts);
       };
     },
     'a task that waits for its kill is reconciled periodically': () => (step, run) => {
-      if (step.to.matches({ condemned: 'waiting' }))
+      if (step.to.matches({ evicting: 'awaitingQuorum' }))
         assert.ok(
           run.pending.some((timer) => timer.startsWith('xstate.after.reconcileTaskMs.')),
           'no reconciliation is scheduled',
@@ -412,7 +412,7 @@ describeStatechart(containerMachine, {
         const hasFailed = (answered?.state === 'failed' && isTried(answered)) || (move?.kind === 'wait' && stopped.some(isTried));
         if (hasFailed && !contextOf(step).isOverloaded) tries += 1;
         assert.ok(tries <= limits.provisionAttempts, `it failed for the ${tries}th time`);
-        if (taken.some((name) => /(provisioningAgain|startingAgain) after/.test(name)) && to.matches('condemned'))
+        if (taken.some((name) => /(provisioningAgain|startingAgain) after/.test(name)) && to.matches('evicting'))
           assert.equal(tries, limits.provisionAttempts, `evicted after ${tries} attempts`);
       };
     },
@@ -420,12 +420,12 @@ describeStatechart(containerMachine, {
       const { isOverloaded, attempts } = step.from.context as Context;
       const isStarting = step.from.matches('launching') || step.from.matches('alive');
       if (isOverloaded && isStarting && step.move?.kind === 'wait' && attempts < limits.provisionAttempts)
-        assert.ok(!step.to.matches('condemned'));
+        assert.ok(!step.to.matches('evicting'));
     },
     'a store failure never evicts a container, and the write is retried after a delay': () => {
       let refusedAtMs: number | null = null;
       return ({ answered, move, stopped, from, to, atMs, started: begun }) => {
-        const isRecording = from.matches({ alive: 'pinned' }) || from.matches({ alive: { joiningEtcd: 'recording' } });
+        const isRecording = from.matches({ alive: 'savingHostKey' }) || from.matches({ alive: { joiningEtcd: 'savingStart' } });
         const isRefused =
           isRecording &&
           ((answered?.slot === 'recordIntent' && answered.state === 'failed') ||
@@ -467,13 +467,13 @@ describeStatechart(containerMachine, {
       let sinceMs: number | null = null;
       return ({ from, to, atMs }) => {
         if (to.matches({ alive: 'member' })) early = 0;
-        if (to.matches('replacing') && !from.matches('replacing') && !from.matches('replacingAgain')) early += 1;
-        if (to.matches('holdingBack')) sinceMs ??= atMs;
-        if (to.matches('wanted') && !from.matches('wanted') && !from.matches('wantedAgain') && early > 0) {
-          const pausedMs = from.matches('holdingBack') ? atMs - (sinceMs ?? atMs) : 0;
+        if (to.matches('replacing') && !from.matches('replacing') && !from.matches('retryingCleanup')) early += 1;
+        if (to.matches('backingOff')) sinceMs ??= atMs;
+        if (to.matches('awaitingOffer') && !from.matches('awaitingOffer') && !from.matches('retryingOffer') && early > 0) {
+          const pausedMs = from.matches('backingOff') ? atMs - (sinceMs ?? atMs) : 0;
           assert.equal(pausedMs, early < 2 ? 0 : Math.min(limits.relaunchMaxMs, limits.relaunchMs * 2 ** (early - 2)));
         }
-        if (!to.matches('holdingBack')) sinceMs = null;
+        if (!to.matches('backingOff')) sinceMs = null;
       };
     },
     'a failed write of the intent is retried only after a delay': () => {
@@ -486,7 +486,7 @@ describeStatechart(containerMachine, {
     'an unused offer is returned':
       () =>
       ({ from, to, told, move }) => {
-        const isUnused = from.matches('offered') && to.matches('wantedAgain') && move?.kind !== 'event';
+        const isUnused = from.matches('offered') && to.matches('retryingOffer') && move?.kind !== 'event';
         assert.deepEqual(
           told.filter(({ type }) => type === 'offer.unused'),
           isUnused ? [{ type: 'offer.unused', offerId: 'O1' }] : [],

@@ -31,7 +31,7 @@ describeStatechart(evacuationMachine, {
         quietPolls = isBusy ? 0 : quietPolls + polls;
         if (!started.some(({ slot }) => slot === 'saveKernels')) return;
         const isBusyKnown = (to.context as { kernels: Kernel[] }).kernels.some(({ busy }) => busy);
-        assert.ok((quietPolls >= limits.kernelQuietPolls && !isBusyKnown) || taken.includes('evacuation.waiting after kernelWait'));
+        assert.ok((quietPolls >= limits.kernelQuietPolls && !isBusyKnown) || taken.includes('evacuation.awaitingKernels after kernelWait'));
       };
     },
     'a kernel that was last seen busy is named before it is interrupted': () => {
@@ -44,7 +44,7 @@ describeStatechart(evacuationMachine, {
       };
     },
     'every save that is not complete reports what was lost': () => (step) => {
-      if (!step.from.matches('saving') || !step.to.matches('done')) return;
+      if (!step.from.matches('savingVariables') || !step.to.matches('done')) return;
       const result = step.move?.kind === 'answer' ? (step.move.output as SavedKernels) : null;
       const expected = result?.unsaved === undefined ? (result?.failed.length === 0 ? [] : ['*']) : ['log'];
       assert.deepEqual(fieldsOf(step, 'kernel.variables_lost').flatMap(({ variables }) => variables), expected);
@@ -52,7 +52,7 @@ describeStatechart(evacuationMachine, {
     'it ends without saving only if there is no kernel':
       () =>
       ({ from, to, move }) => {
-        if (to.matches('done') && !from.matches('saving')) assert.deepEqual(move?.kind === 'answer' && move.output, []);
+        if (to.matches('done') && !from.matches('savingVariables')) assert.deepEqual(move?.kind === 'answer' && move.output, []);
       },
   },
 });

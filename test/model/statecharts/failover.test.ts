@@ -28,7 +28,7 @@ function possibleRoutes(run: Run): readonly JupyterRoute[] {
 }
 
 /** Whether the fencing delay expired in this step, so that a Jupyter without the serving lease has stopped. */
-const hasLeaseExpired = ({ taken }: Step): boolean => taken.some((name) => name.startsWith('failover.ending.expiry.running after'));
+const hasLeaseExpired = ({ taken }: Step): boolean => taken.some((name) => name.startsWith('failover.fencingOldJupyter.oldLease.expiring after'));
 
 /** Tracks the containers in which a Jupyter may be running, from the evidence that the statechart has. */
 function trackHosts(exposed: string | null): (run: Run) => ReadonlySet<string> {
@@ -60,33 +60,33 @@ function shape(context: Context, { value }: Pick<Snapshot, 'value'>) {
   const { route, leader, jupyterHost, deadLeader, attempts, missedProbes, failedOn, failure, rounds } = context;
   const at = JSON.stringify(value);
   const isAlone = leader === null && failedOn.length === 0;
-  const isTrying = /starting|asking|failing/.test(at);
+  const isTrying = /startingJupyter|retryingStart|diagnosingFailure|failing/.test(at);
   return [
     route.container,
     leader?.taskId,
     jupyterHost?.taskId,
-    isTrying || (isAlone && /ending/.test(at)) ? attempts : Math.min(attempts, 1),
-    isAlone && /open/.test(at) ? missedProbes : Math.min(missedProbes, 1),
+    isTrying || (isAlone && /fencingOldJupyter/.test(at)) ? attempts : Math.min(attempts, 1),
+    isAlone && /serving|openingRoute/.test(at) ? missedProbes : Math.min(missedProbes, 1),
     [failedOn.some((taskId) => taskId === leader?.taskId), failedOn.some((taskId) => taskId !== leader?.taskId)],
     isTrying && failure.isStorage,
     isTrying && rounds > 1,
-    at.includes('"open"') && deadLeader === route.container,
+    at.includes('"serving"') && deadLeader === route.container,
   ];
 }
 
-/** Tells the parallel regions of `ending` apart one by one, each with only the context that it depends on. */
+/** Tells the parallel regions of `fencingOldJupyter` apart one by one, each with only the context that it depends on. */
 function novelty({ snapshot }: Run): readonly string[] {
   const context = snapshot.context as Context;
   const told = shape(context, snapshot);
-  if (!snapshot.matches('ending')) return [JSON.stringify([snapshot.value, told])];
-  type Regions = Record<'gateways' | 'jupyter' | 'right' | 'expiry', unknown>;
-  const { gateways, jupyter, right, expiry } = (snapshot.value as { ending: Regions }).ending;
+  if (!snapshot.matches('fencingOldJupyter')) return [JSON.stringify([snapshot.value, told])];
+  type Regions = Record<'gateways' | 'oldJupyter' | 'newLease' | 'oldLease', unknown>;
+  const { gateways, oldJupyter, newLease, oldLease } = (snapshot.value as { fencingOldJupyter: Regions }).fencingOldJupyter;
   const { leader, jupyterHost, holder, mayHaveUnknownHolder, failedOn } = context;
   return [
-    ['jupyter', jupyter, told],
-    ['right', right, leader?.taskId, jupyterHost?.taskId, holder],
-    ['expiry', expiry, right, jupyterHost === null, mayHaveUnknownHolder],
-    ['gateways', gateways, right, jupyterHost === null, leader === null, failedOn],
+    ['oldJupyter', oldJupyter, told],
+    ['newLease', newLease, leader?.taskId, jupyterHost?.taskId, holder],
+    ['oldLease', oldLease, newLease, jupyterHost === null, mayHaveUnknownHolder],
+    ['gateways', gateways, newLease, jupyterHost === null, leader === null, failedOn],
   ].map((key) => JSON.stringify(key));
 }
 
@@ -126,11 +126,11 @@ describeStatechart(failoverMachine, {
   shape,
   novelty,
   silent: {
-    'failover.asking after diagnoseJupyterMs': 'that the log could not be read is said with what comes of it',
-    'failover.asking when diagnoseJupyter fails': 'that the log could not be read is said with what comes of it',
-    'failover.ending.jupyter.running.lookingAtHost when probeOldJupyter fails (1)': 'that Jupyter did not end was said when the look began',
+    'failover.diagnosingFailure after diagnoseJupyterMs': 'that the log could not be read is said with what comes of it',
+    'failover.diagnosingFailure when diagnoseJupyter fails': 'that the log could not be read is said with what comes of it',
+    'failover.fencingOldJupyter.oldJupyter.running.probing when probeOldJupyter fails (1)': 'that Jupyter did not end was said when the look began',
   },
-  rests: ['ending.right.unled'],
+  rests: ['fencingOldJupyter.newLease.awaitingLeader'],
   laws: {
     'a Jupyter starts with the latest roster': () => {
       let roster: unknown = null;
@@ -142,7 +142,7 @@ describeStatechart(failoverMachine, {
     'the old Jupyter keeps running and keeps its lease while the gateways drain':
       () =>
       ({ to, started, told }) => {
-        if (!to.matches('draining')) return;
+        if (!to.matches('drainingRequests')) return;
         assert.ok(started.every(({ slot }) => slot === 'awaitGateways' || slot === 'probeFollower'));
         assert.ok(told.every(({ type }) => type !== 'service.withdrawn'));
         assert.notEqual((to.context as Context).jupyterHost, null);
@@ -151,7 +151,7 @@ describeStatechart(failoverMachine, {
       () =>
       ({ from, move, started }) => {
         const close = started.find(({ slot }) => slot === 'closeRoute');
-        if (close === undefined || !(from.matches('open') || from.matches('draining'))) return;
+        if (close === undefined || !(from.matches('serving') || from.matches('drainingRequests'))) return;
         const { jupyterHost, deadLeader } = from.context as Context;
         const isMove = move?.kind === 'event' && move.event.type === 'leader.changed' && jupyterHost !== null && jupyterHost.taskId !== deadLeader;
         assert.equal((close.input as { drain: boolean }).drain, isMove);
@@ -182,7 +182,7 @@ describeStatechart(failoverMachine, {
       return (step) => {
         const { started, answered, from, move, atMs } = step;
         const { jupyterHost, mayHaveUnknownHolder } = from.context as Context;
-        if (!from.matches('ending')) revokedAtMs = null;
+        if (!from.matches('fencingOldJupyter')) revokedAtMs = null;
         if (answered?.slot === 'grantLease' && answered.state === 'done') {
           holder = (answered.input as { holder: string | null }).holder;
           revokedAtMs = holder === jupyterHost?.taskId ? null : (revokedAtMs ?? atMs);
@@ -247,7 +247,7 @@ describeStatechart(failoverMachine, {
     'the route closes as soon as the leader changes, or the routed container or its Jupyter dies':
       () =>
       ({ move, from, started }) => {
-        if (move?.kind !== 'event' || !from.matches('open')) return;
+        if (move?.kind !== 'event' || !from.matches('serving')) return;
         const { route } = from.context as Context;
         const { type, taskId, leader } = move.event as { type: string; taskId?: string; leader?: ReachableNode | null };
         // The death of etcd may be a false report, so the route stays open until another container leads.
@@ -264,15 +264,15 @@ describeStatechart(failoverMachine, {
         if (move?.kind !== 'event' || move.event.type !== 'jupyter.died') return;
         const { route, leader } = from.context as Context;
         const { taskId } = move.event as unknown as { taskId: string };
-        const matters = from.matches('open') ? taskId === route.container : from.matches('starting') && taskId === leader?.taskId;
+        const matters = from.matches('serving') ? taskId === route.container : from.matches('startingJupyter') && taskId === leader?.taskId;
         if (!matters) return assert.deepEqual([to.value, started, told], [from.value, [], []]);
         assert.notDeepEqual(to.value, from.value);
       },
     'the route closes if Jupyter is down or misses the allowed number of probes, and not before': () => {
       let missedProbes = 0;
       return ({ from, started, answered, stopped, move, to }) => {
-        if (!from.matches('open')) missedProbes = 0;
-        if (!from.matches({ open: 'looking' }) || move?.kind === 'event') return;
+        if (!from.matches('serving')) missedProbes = 0;
+        if (!from.matches({ serving: 'probingJupyter' }) || move?.kind === 'event') return;
         const isSilent =
           answered?.state === 'failed' ||
           stopped.some(({ slot }) => slot === 'probeJupyter') ||
@@ -301,7 +301,7 @@ describeStatechart(failoverMachine, {
       let silent = 0;
       let responses = 0;
       return ({ from, to, answered, stopped, move, told }) => {
-        if (!to.matches('ending') || !from.matches('ending')) {
+        if (!to.matches('fencingOldJupyter') || !from.matches('fencingOldJupyter')) {
           silent = 0;
           responses = 0;
         }
@@ -311,8 +311,8 @@ describeStatechart(failoverMachine, {
           silent = hasAnswered ? 0 : silent + 1;
           if (hasAnswered) responses += 1;
         }
-        if (!told.some(({ type }) => type === 'service.condemn') || to.matches('open')) return;
-        assert.ok(to.matches({ ending: { jupyter: { running: 'fencing' } } }), 'condemned elsewhere');
+        if (!told.some(({ type }) => type === 'service.condemn') || to.matches('serving')) return;
+        assert.ok(to.matches({ fencingOldJupyter: { oldJupyter: { running: 'evictingContainer' } } }), 'condemned elsewhere');
         assert.ok(
           silent >= limits.stopProbeFailures || responses > limits.stopAttempts,
           `fenced after ${silent} failed and ${responses} successful probes`,
@@ -323,16 +323,16 @@ describeStatechart(failoverMachine, {
       let failed = new Set<string>();
       let isSameLoad = true;
       return ({ from, to, told, move }) => {
-        if (from.matches('open')) isSameLoad = true;
+        if (from.matches('serving')) isSameLoad = true;
         else if (move?.kind === 'event' && move.event.type === 'load.changed') isSameLoad = false;
         const condemned = told.filter(({ type }) => type === 'service.condemn').map(({ taskId }) => taskId as string);
         const { route, failedOn } = from.context as Context;
         failed = new Set(failedOn);
-        if (to.matches('open') && !from.matches('open')) {
+        if (to.matches('serving') && !from.matches('serving')) {
           const here = route.container ?? (to.context as Context).route.container ?? '';
           assert.deepEqual(condemned, isSameLoad && failed.size === 1 && !failed.has(here) ? [...failed] : []);
           assert.deepEqual((to.context as Context).failedOn, []);
-        } else if (!to.matches('ending')) assert.deepEqual(condemned, []);
+        } else if (!to.matches('fencingOldJupyter')) assert.deepEqual(condemned, []);
       };
     },
     'a failed start is retried a fixed number of times, then with exponential backoff': () => {
@@ -340,9 +340,9 @@ describeStatechart(failoverMachine, {
       let pausingSinceMs: number | null = null;
       let pauseMs = 0;
       return ({ started, from, to, atMs, move }) => {
-        if (move?.kind === 'event' && to.matches('ending')) inARow = 0;
-        if (to.matches('ending') || to.matches('open') || to.matches('opening')) inARow = 0;
-        const isPausing = (['here', 'everywhere', 'forWantOfStorage'] as const).some((leaf) => to.matches({ failing: leaf }));
+        if (move?.kind === 'event' && to.matches('fencingOldJupyter')) inARow = 0;
+        if (to.matches('fencingOldJupyter') || to.matches('serving') || to.matches('openingRoute')) inARow = 0;
+        const isPausing = (['awaitingNewLeader', 'failingEverywhere', 'awaitingStorage'] as const).some((leaf) => to.matches({ failingToStart: leaf }));
         if (isPausing) {
           pausingSinceMs ??= atMs;
           pauseMs = jupyterBackoffMs(to.context as Context);
@@ -352,7 +352,7 @@ describeStatechart(failoverMachine, {
           if (slot !== 'startJupyter') continue;
           inARow += 1;
           assert.ok(inARow <= limits.jupyterAttempts, `${inARow} consecutive attempts`);
-          if (pausingSinceMs !== null && from.matches('failing') && to.matches('starting')) {
+          if (pausingSinceMs !== null && from.matches('failingToStart') && to.matches('startingJupyter')) {
             assert.equal(atMs - pausingSinceMs, pauseMs);
             assert.equal(
               pauseMs,
@@ -365,7 +365,7 @@ describeStatechart(failoverMachine, {
     },
     'a storage failure is not held against the container': () => (step) => {
       const { failure, failedOn } = step.to.context as Context;
-      if (step.to.matches('failing') && failure.isStorage) assert.deepEqual(failedOn, (step.from.context as Context).failedOn);
+      if (step.to.matches('failingToStart') && failure.isStorage) assert.deepEqual(failedOn, (step.from.context as Context).failedOn);
     },
     'the leadership is transferred only if Jupyter failed in one container, and never for a storage failure':
       () =>
@@ -380,7 +380,7 @@ describeStatechart(failoverMachine, {
     'a failure to start is reported with its cause':
       () =>
       ({ from, to, told }) => {
-        if (!to.matches('failing') || from.matches('failing')) return;
+        if (!to.matches('failingToStart') || from.matches('failingToStart')) return;
         const { reason } = (to.context as Context).failure;
         assert.notEqual(reason, '');
         assert.ok(told.some(({ type, fields }) => type === 'decision' && (fields as { reason?: string }).reason === reason));

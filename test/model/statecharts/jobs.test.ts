@@ -53,11 +53,11 @@ describeStatechart(jobsMachine, {
     const heads = [ledger?.state.head, decision?.ledger.state.head];
     return [heads, decision?.starts.length, ledger?.nextMs, requests.length, Math.min(failures, limits.jobQuickRetries + 1)];
   },
-  rests: ['noContainer'],
+  rests: ['awaitingContainer'],
   silent: {
-    'jobs.waiting when awaitWork fails': 'only a lasting failure is reported',
-    'jobs.starting when startRuns fails': 'the next poll settles the run',
-    'jobs.starting after jobStepMs': 'the next poll settles the run',
+    'jobs.awaitingWork when awaitWork fails': 'only a lasting failure is reported',
+    'jobs.startingRuns when startRuns fails': 'the next poll settles the run',
+    'jobs.startingRuns after jobStepMs': 'the next poll settles the run',
   },
   laws: {
     'a run starts only directly after the commit that records it has succeeded':

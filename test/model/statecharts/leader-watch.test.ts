@@ -71,10 +71,10 @@ describeStatechart(leaderWatchMachine, {
   silent: {
     ...Object.fromEntries(
       [
-        'electing.asking after electingReadMs',
-        'settled.asking after settledReadMs',
-        'electing.asking when readStatuses fails',
-        'settled.asking when readStatuses fails',
+        'electing.pollingMembers after electingReadMs',
+        'settled.pollingMembers after settledReadMs',
+        'electing.pollingMembers when readStatuses fails',
+        'settled.pollingMembers when readStatuses fails',
       ].map((how) => [
         `leaderWatch.${how}`,
         'it is asked again within a quarter of a second; that no leader is seen is told after some seconds',
@@ -88,10 +88,10 @@ describeStatechart(leaderWatchMachine, {
     ),
   },
   impossible: {
-    'leaderWatch.settled.asking when readStatuses is done (1)':
+    'leaderWatch.settled.pollingMembers when readStatuses is done (1)':
       'from the call for an election on until a leader is found the watch is electing',
   },
-  rests: ['unknown'],
+  rests: ['awaitingMembers'],
   laws: {
     'reports the leader of a majority once, and its loss as soon as no majority names one': () => {
       let told: string | null = null;
@@ -193,7 +193,7 @@ describeStatechart(leaderWatchMachine, {
             assert.equal(atMs - pausedAtMs, intervalMs(to.matches('settled'), to.context as Context));
           }
           pausedAtMs = null;
-        } else if (pausedAtMs === null && (to.matches({ settled: 'pausing' }) || to.matches({ electing: 'pausing' }))) pausedAtMs = atMs;
+        } else if (pausedAtMs === null && (to.matches({ settled: 'awaitingNextPoll' }) || to.matches({ electing: 'awaitingNextPoll' }))) pausedAtMs = atMs;
       };
     },
   },

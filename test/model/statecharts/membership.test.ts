@@ -78,13 +78,13 @@ describeStatechart(membershipMachine, {
     step.kind,
   ],
   silent: Object.fromEntries(
-    ['adding', 'promoting', 'removing'].map((state) => [
+    ['addingLearner', 'promotingLearner', 'removingMember'].map((state) => [
       `membership.${state} after membershipCallMs`,
       'the members are listed again: an etcd that does not list them either is told',
     ]),
   ),
   alike: { size: 'it is given at the start and stays' },
-  rests: ['forming.waitingForAll', 'forming.bootstrapping', 'incomplete'],
+  rests: ['forming.awaitingInitialMembers', 'forming.bootstrapping', 'awaitingContainer'],
   laws: {
     'makes one change at a time, each from a fresh member list': () => {
       let isListed = false;
@@ -133,7 +133,7 @@ describeStatechart(membershipMachine, {
         if (move?.kind === 'event' && move.event['formed'] === true) isFormed = true;
         if (move?.kind === 'event' && move.event.type === 'members.dead') {
           isFormed = false;
-          assert.ok(to.matches({ forming: 'waitingForAll' }), 'it keeps the dead members');
+          assert.ok(to.matches({ forming: 'awaitingInitialMembers' }), 'it keeps the dead members');
           assert.deepEqual((to.context as Context).listed, []);
         }
         const bootstrap = told.find(({ type }) => type === 'membership.bootstrap');
@@ -166,7 +166,7 @@ describeStatechart(membershipMachine, {
           assert.deepEqual(failed?.['taskIds'], lives ? undefined : initialMembers);
           if (failed !== undefined) {
             failedAtMs = atMs;
-            assert.ok(to.matches({ forming: 'failed' }));
+            assert.ok(to.matches({ forming: 'retryingBootstrap' }));
           }
         }
         const bootstrap = told.find(({ type }) => type === 'membership.bootstrap');
@@ -184,12 +184,12 @@ describeStatechart(membershipMachine, {
           const { listed, wanted } = to.context as Context;
           assert.deepEqual(nextMembershipStep(listed, wanted), { kind: 'none' });
         }
-        assert.equal(to.matches('whole') && !run.pending.includes('xstate.after.membersAuditMs.membership.whole'), false);
+        assert.equal(to.matches('complete') && !run.pending.includes('xstate.after.membersAuditMs.membership.complete'), false);
       },
     'a step is reported once, and not on its retries': () => {
       let said: string[] = [];
       return (step) => {
-        if (step.to.matches('whole') && !step.from.matches('whole')) said = [];
+        if (step.to.matches('complete') && !step.from.matches('complete')) said = [];
         if (step.move?.kind === 'event' && step.move.event.type === 'members.dead') said = [];
         for (const event of eventsOf(step)) {
           if (event.code === 'etcd.bootstrapping') continue;

@@ -52,7 +52,7 @@ describeStatechart(mesosSessionMachine, {
   ],
   answers: { subscription: () => [] },
   shape: ({ frameworkId, failures }: Context) => [frameworkId, Math.min(failures, 7)],
-  rests: ['connected.subscribed.hearing', 'connected.subscribed.heartbeatMissed', 'failedOver'],
+  rests: ['connected.subscribed.receivingHeartbeats', 'connected.subscribed.heartbeatMissed', 'superseded'],
   goesOn: ['subscription'],
   laws: {
     "the master's events reach the cluster unchanged, and only while subscribed":
@@ -80,7 +80,7 @@ describeStatechart(mesosSessionMachine, {
     'never resubscribes after another scheduler has taken over the framework id': () => {
       let isOver = false;
       return ({ told, started, to }) => {
-        if (isOver) assert.deepEqual([started, told, to.value], [[], [], 'failedOver']);
+        if (isOver) assert.deepEqual([started, told, to.value], [[], [], 'superseded']);
         isOver ||= told.some(({ type }) => type === 'session.failedOver');
       };
     },
@@ -94,7 +94,7 @@ describeStatechart(mesosSessionMachine, {
           assert.notEqual(lost['why'], '');
           if (lost.type === 'session.lost') failures += 1;
           lostAtMs = atMs;
-          assert.ok(to.matches('backingOff') || to.matches('tornDown'));
+          assert.ok(to.matches('backingOff') || to.matches('frameworkRemoved'));
         }
         if (started.length > 0 && lostAtMs !== null) {
           assert.equal(atMs - lostAtMs, Math.min(limits.subscribeBackoffMaxMs, limits.subscribeBackoffMs * 2 ** Math.max(0, failures - 1)));

@@ -22,10 +22,10 @@ describeStatechart(nodeWatchMachine, {
     checkHealth: () => [null, limits.starvedMsPerS * 0.75, limits.starvedMsPerS * 2].map((cpuWaitMsPerS) => ({ cpuWaitMsPerS })),
   },
   // The full count is explored in only one combination of the other regions.
-  shape: ({ mayServe, failures }: { mayServe: boolean; failures: number }, snapshot) => [mayServe, mayServe && snapshot.matches({ cpu: 'enough', reports: 'following' }) ? failures % (limits.slowHealthCheckFailures + limits.healthCheckFailures) : failures % limits.healthCheckFailures],
+  shape: ({ mayServe, failures }: { mayServe: boolean; failures: number }, snapshot) => [mayServe, mayServe && snapshot.matches({ cpu: 'sufficient', reports: 'following' }) ? failures % (limits.slowHealthCheckFailures + limits.healthCheckFailures) : failures % limits.healthCheckFailures],
   silent: {
-    'nodeWatch.care.tending after healthCheckTimeoutMs (2)': 'one that fails once may be busy: the third time in a row is told',
-    'nodeWatch.care.tending when tend fails (2)': 'one that fails once may be busy: the third time in a row is told',
+    'nodeWatch.healthCheck.checking after healthCheckTimeoutMs (2)': 'one that fails once may be busy: the third time in a row is told',
+    'nodeWatch.healthCheck.checking when tend fails (2)': 'one that fails once may be busy: the third time in a row is told',
     'nodeWatch.reports.following when followReports fails':
       'a connection that broke is made again; one that cannot be is told by the looks',
   },

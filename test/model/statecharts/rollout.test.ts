@@ -72,7 +72,7 @@ describeStatechart(rolloutMachine, {
       : [rollout?.phase, seen],
   maxTimings: fewTimings,
   alike: { subject: 'it follows from the phase, the view and the checked containers' },
-  rests: ['idle', 'awaitingKernels', 'active.waiting', 'active.replacingFollower', 'active.replacingLeader'],
+  rests: ['idle', 'awaitingKernels', 'active.awaitingMembers', 'active.replacingFollower', 'active.replacingLeader'],
   laws: {
     'a container is retired only while all are members and the phase is stored': observing((step, retiring) => {
       if (retiring === null) return;

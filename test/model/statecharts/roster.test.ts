@@ -13,7 +13,7 @@ describeStatechart(rosterMachine, {
     ...['a', 'b', null].map((taskId) => ({ type: 'route.changed', taskId })),
   ],
   answers: { sendRoster: () => [undefined] },
-  rests: ['idle', 'current'],
+  rests: ['awaitingJupyter', 'upToDate'],
   laws: {
     'it rests only once the routed Jupyter has accepted the latest roster': () => {
       let roster: (typeof rosters)[number] | undefined;
@@ -24,8 +24,8 @@ describeStatechart(rosterMachine, {
         if (move?.kind === 'event' && move.event.type === 'route.changed') server = move.event['taskId'];
         if (move?.kind === 'event') accepted = undefined;
         if (answered?.state === 'done') accepted = answered.input;
-        assert.equal(to.matches('idle'), roster?.hosts.some(({ taskId }) => taskId === server) !== true);
-        if (to.matches('current')) assert.deepEqual(accepted, { node: { taskId: server, address: `address of ${server}` }, roster });
+        assert.equal(to.matches('awaitingJupyter'), roster?.hosts.some(({ taskId }) => taskId === server) !== true);
+        if (to.matches('upToDate')) assert.deepEqual(accepted, { node: { taskId: server, address: `address of ${server}` }, roster });
       };
     },
   },

@@ -29,7 +29,7 @@ describeStatechart(snapshotsMachine, {
     'snapshots.listing after snapshotMs': 'that the storage does not answer is told by the statechart that probes it',
     'snapshots.listing when listSnapshots fails': 'that the storage does not answer is told by the statechart that probes it',
   },
-  rests: ['unknown'],
+  rests: ['awaitingContainers'],
   laws: {
     'a snapshot counts as the first, which prunes nothing, only if the leader lists none of its etcd cluster': () => {
       let hasNone = false;
@@ -58,7 +58,7 @@ describeStatechart(snapshotsMachine, {
       return ({ move, started, to }) => {
         if (move?.kind === 'event' && ['etcd.snapshot', 'etcd.restore'].includes(move.event.type)) isPending = true;
         if (started.some(({ slot }) => slot === 'saveSnapshot')) isPending = false;
-        assert.ok(!(isPending && to.matches('resting')));
+        assert.ok(!(isPending && to.matches('upToDate')));
       };
     },
   },

@@ -17,9 +17,9 @@ describeStatechart(storageMachine, {
   answers: { probeStorage: () => ['available', 'unreachable'] },
   shape: ({ nodes, turn, probed }: { nodes: readonly unknown[]; turn: number; probed: string }) => [nodes.length, turn % 2, probed],
   silent: {
-    'storage.probing.asking after storageProbeMs (2)': 'the container that was asked has been given up, which says nothing of the storage',
+    'storage.probing.awaitingResult after storageProbeMs (2)': 'the container that was asked has been given up, which says nothing of the storage',
   },
-  rests: ['unknown'],
+  rests: ['awaitingContainers'],
   laws: {
     'probes the containers in turn, but the same one again after a storage failure': () => {
       let known: readonly ReachableNode[] = [];
@@ -37,7 +37,7 @@ describeStatechart(storageMachine, {
     'reports available after a successful probe, the reason after a failed one, and nothing if the container is unreachable':
       () =>
       ({ answered, from, move, told, taken }) => {
-        const isLate = move?.kind === 'wait' && taken.some((name) => name.includes('asking'));
+        const isLate = move?.kind === 'wait' && taken.some((name) => name.includes('awaitingResult'));
         const { nodes, probed } = from.context as { nodes: readonly ReachableNode[]; probed: string };
         const isUnseen = isLate ? !nodes.some(({ taskId }) => taskId === probed) : move?.kind === 'answer' && move.output === 'unreachable';
         if ((answered === null && !isLate) || isUnseen) return assert.deepEqual(told, []);

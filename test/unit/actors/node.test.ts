@@ -32,7 +32,7 @@ test('hostnames are stored first, and then written to each container', async () 
     shell.calls,
     nodes.map((node) => ['writeHosts', node, 'the table']),
   );
-  assert.deepEqual(published, { table: 'the table', written: names, refused: [] });
+  assert.deepEqual(published, { table: 'the table', written: names, publishErrors: [] });
 });
 
 test('a container whose write fails is not listed as having the hosts table', async () => {
@@ -42,7 +42,7 @@ test('a container whose write fails is not listed as having the hosts table', as
   assert.deepEqual(await ask(definePublishNamesActor(port, recordingPort<ClusterStore>().port), { names, table: 'the table', nodes }), {
     table: 'the table',
     written: ['a', 'c'],
-    refused: [],
+    publishErrors: [],
   });
   const full = recordingPort<NodeShell>({
     writeHosts: () => Promise.reject(new RegentError('REGENT_NODE_FAILED', 'Operation not permitted')),
@@ -53,7 +53,7 @@ test('a container whose write fails is not listed as having the hosts table', as
       table: 'the table',
       nodes: nodes.slice(0, 1),
     }),
-    { table: 'the table', written: [], refused: ['Operation not permitted'] },
+    { table: 'the table', written: [], publishErrors: ['Operation not permitted'] },
   );
 });
 

@@ -32,21 +32,21 @@ const child = (sessionId: string, value: unknown, context: object = {}) => ({
   getSnapshot: () => ({ value, context, getMeta: () => ({}) }),
 });
 const session = (value, context) => ({ sessionId: 'x:5', getSnapshot: () => mesosSessionMachine.resolveState({ value, context }) });
-const serving = {
-  life: 'running',
+const managing = {
+  containers: 'monitoring',
   session: 'subscribed',
-  placement: 'enough',
-  membership: 'whole',
-  leadership: 'settled',
-  naming: 'current',
-  service: 'exposed',
+  placement: 'allPlaced',
+  membership: 'complete',
+  leadership: 'elected',
+  hostnames: 'upToDate',
+  route: 'open',
   storage: 'available',
 };
 
 function snapshotOf(
   change: Partial<ClusterSnapshot['context']> = {},
   children: object = {},
-  value: unknown = { serving },
+  value: unknown = { managing },
 ): ClusterSnapshot {
   return {
     ...clusterMachine.resolveState({ value, context: {} }),
@@ -133,7 +133,11 @@ test('a master is reported as leading only once the subscription is established'
   const leading = (state: unknown): string | null =>
     make()(snapshotOf({}, { mesosSession: session(state, { master: 'http://10.0.0.8:5050' }) })).masters.leading;
   assert.deepEqual(
-    [leading({ connected: { subscribed: 'hearing' } }), leading({ connected: { opening: 'subscribing' } }), leading('backingOff')],
+    [
+      leading({ connected: { subscribed: 'receivingHeartbeats' } }),
+      leading({ connected: { opening: 'subscribing' } }),
+      leading('backingOff'),
+    ],
     ['http://10.0.0.8:5050', null, null],
   );
 });
@@ -157,23 +161,23 @@ test('a cluster is healthy only if its members, leader, hostnames, route, storag
   // The membership actor learns of a loss slightly later than the cluster actor.
   assert.equal(facts(snapshotOf({ healthy, reports: { ...reports, 1: report(1, 'lost') } })).whole, false);
   const isHealthyWith = (region: string, state: string): boolean =>
-    facts(snapshotOf({ reports, healthy }, {}, { serving: { ...serving, [region]: state } })).whole;
+    facts(snapshotOf({ reports, healthy }, {}, { managing: { ...managing, [region]: state } })).whole;
   assert.deepEqual(
     [
       isHealthyWith('membership', 'repairing'),
       isHealthyWith('leadership', 'electing'),
-      isHealthyWith('naming', 'publishing'),
-      isHealthyWith('service', 'withdrawn'),
-      isHealthyWith('service', 'silent'),
+      isHealthyWith('hostnames', 'publishing'),
+      isHealthyWith('route', 'closed'),
+      isHealthyWith('route', 'jupyterUnresponsive'),
       isHealthyWith('storage', 'unavailable'),
     ],
     [false, false, false, false, false, false],
   );
   assert.equal(isHealthyWith('session', 'subscribing'), false, 'no master can be reached');
-  assert.equal(isHealthyWith('naming', 'auditing'), true, 'an audit of the hostnames is routine');
+  assert.equal(isHealthyWith('hostnames', 'auditing'), true, 'an audit of the hostnames is routine');
   assert.equal(facts(snapshotOf({ reports, healthy, route: { epoch: 4, container: 'c-s1-g1-i1' } })).whole, false);
   assert.equal(facts(snapshotOf({ reports, healthy, size: 4 })).whole, false);
-  const before = facts(snapshotOf({}, {}, 'takingCharge'));
+  const before = facts(snapshotOf({}, {}, 'acquiringLease'));
   assert.deepEqual([before.whole, before.state, before.storage, before.daemons[0]?.leads], [false, 'takingCharge', 'unknown', false]);
 });
 

@@ -26,16 +26,16 @@ test('the container chart shows the lifecycle in order, joined by labelled arrow
   const titles = new Map(states.map(({ id, title }) => [id, title]));
   const arrows = edges.map(({ source, target, label }) => `${titles.get(source)} ${label.join(' ')} ${titles.get(target)}`);
   for (const arrow of [
-    'wanted offer.assigned offered',
+    'awaitingOffer offer.assigned offered',
     'offered recordIntent done launching',
     'launching task.changed [isRunning] provisioning',
-    'pinned recordPinned done joiningEtcd',
+    'savingHostKey recordPinned done joiningEtcd',
     'joiningEtcd member.joined follower',
     'follower leader.gained promoting',
     'promoting jupyter.exposed hostingJupyter',
     'alive task.changed [isTerminalUnreachableOrUnknown] lost',
     'lost always replacing',
-    'replacing cleanUp done wanted',
+    'replacing cleanUp done awaitingOffer',
   ])
     assert.ok(arrows.includes(arrow), `${arrow} is missing from:\n${arrows.join('\n')}`);
   const order = ['offered', 'launching', 'joiningEtcd', 'leader', 'hostingJupyter', 'lost'];
@@ -47,7 +47,7 @@ test('the container chart shows the lifecycle in order, joined by labelled arrow
 });
 
 test('whichever state of a container or a serving cluster is active, it is drawn, and no arrow runs through a state', () => {
-  const serving = pathTo(cluster.root, 'cluster.serving').at(-1) ?? assert.fail();
+  const serving = pathTo(cluster.root, 'cluster.managing').at(-1) ?? assert.fail();
   for (const [definition, part] of [
     [container, container.root],
     [cluster, serving],
@@ -87,6 +87,6 @@ test('a machine without an outline folds inactive states, and never active ones'
 test('the search finds folded states, however their names are spelled, and events', () => {
   assert.deepEqual(statesMatching(container, 'catching up'), ['container.alive.joiningEtcd.catchingUp']);
   assert.deepEqual(statesMatching(container, 'Hosting-Jupyter'), ['container.alive.member.leader.hostingJupyter']);
-  assert.deepEqual(statesMatching(container, 'offer.assigned'), ['container.wanted']);
+  assert.deepEqual(statesMatching(container, 'offer.assigned'), ['container.awaitingOffer']);
   assert.deepEqual(statesMatching(container, ' '), []);
 });

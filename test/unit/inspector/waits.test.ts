@@ -15,7 +15,7 @@ test("each wait is listed with its reason and the operator's next step, the Meso
     getMeta: () => ({}),
     context: { size: 3 },
     children: {
-      failover: part({ 'failover.failing.everywhere': words('a pause') }, { failure: { reason: 'no module' } }),
+      failover: part({ 'failover.failingToStart.failingEverywhere': words('a pause') }, { failure: { reason: 'no module' } }),
       'container-0': part({ 'container.launching': words('Mesos') }, { why: '' }),
       'container-1': part({ 'container.launching': words('Mesos') }, { why: '' }),
       membership: part({ 'membership.waiting': words('etcd') }, { step: { kind: 'wait', why: 'authentication is on' } }),
@@ -32,7 +32,7 @@ test("each wait is listed with its reason and the operator's next step, the Meso
 });
 
 test('only the innermost waiting state is listed, and nothing if no state waits', () => {
-  const inner = part({ 'failover.ending': words('it to end'), 'failover.ending.fencing': words('Mesos to end it') });
+  const inner = part({ 'failover.fencingOldJupyter': words('it to end'), 'failover.fencingOldJupyter.oldJupyter': words('Mesos to end it') });
   assert.deepEqual(waitsOf({ ...idle, children: { failover: inner } }, nameOf), [
     'the Jupyter route waits for Mesos to end it. Look at Mesos to end it.',
   ]);

@@ -111,7 +111,7 @@ test('a restarted daemon adopts the running containers and launches nothing', as
   daemon.stop();
   const second = world.startDaemon();
   await world.until('the second daemon reports a healthy cluster', () =>
-    second.getSnapshot().matches({ serving: { membership: 'whole', leadership: 'settled', service: 'exposed' } }),
+    second.getSnapshot().matches({ managing: { membership: 'complete', leadership: 'elected', route: 'open' } }),
   );
   assert.equal(world.launches.length, 3);
   assert.ok(world.isWhole());
@@ -161,7 +161,7 @@ test('a resource shortage is reported with figures, and the cluster forms once i
   await world.until('the shortage is named', () =>
     world.decisions.some(({ code, fields }) => code === 'mesos.resources_insufficient' && fields.reason.includes('0.5 CPUs')),
   );
-  assert.ok(daemon.getSnapshot().matches({ serving: { placement: 'tooFewResources' } }));
+  assert.ok(daemon.getSnapshot().matches({ managing: { placement: 'awaitingResources' } }));
   world.cpusMillis = 4000;
   world.offer();
   await world.until('the cluster forms', () => world.isWhole());

@@ -13,8 +13,11 @@ test('the fencing delay of a Jupyter that does not stop runs once, however often
   };
   run.make({ kind: 'answer', id: 'awaitGateways', output: undefined });
   lead('b');
-  run.make({ kind: 'wait', eventType: 'xstate.after.stopJupyterMs.failover.ending.jupyter.running.stopping' });
+  run.make({ kind: 'wait', eventType: 'xstate.after.stopJupyterMs.failover.fencingOldJupyter.oldJupyter.running.stopping' });
   lead('c');
-  const { atMs, started } = run.make({ kind: 'wait', eventType: 'xstate.after.leaseExpiryMs.failover.ending.expiry.running' });
+  const { atMs, started } = run.make({
+    kind: 'wait',
+    eventType: 'xstate.after.leaseExpiryMs.failover.fencingOldJupyter.oldLease.expiring',
+  });
   assert.deepEqual([atMs, started.map(({ slot }) => slot)], [limits.leaseExpiryMs, ['startJupyter']]);
 });

@@ -84,9 +84,9 @@ test('a health check that began while Jupyter was forbidden is cancelled when it
   const { child, pass } = watched(() => new Promise(() => undefined));
   child()?.send({ type: 'jupyter.forbidden' });
   await pass(limits.healthCheckEveryMs + 1);
-  assert.ok(child()?.getSnapshot().matches({ care: 'tending' }));
+  assert.ok(child()?.getSnapshot().matches({ healthCheck: 'checking' }));
   child()?.send({ type: 'jupyter.allowed' });
-  assert.ok(child()?.getSnapshot().matches({ care: 'pausing' }));
+  assert.ok(child()?.getSnapshot().matches({ healthCheck: 'awaitingNextCheck' }));
   assert.equal(child()?.getSnapshot().children['checkHealth'], undefined);
 });
 
