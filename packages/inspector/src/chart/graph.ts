@@ -209,7 +209,8 @@ export function graphOf(definition: MachineDefinition, options: ChartOptions = {
         ...(isParallel ? packingOptions : levelOptionsNow()),
         'elk.padding': `[top=${top},left=16,bottom=16,right=16]`,
         'elk.nodeSize.constraints': 'MINIMUM_SIZE',
-        'elk.nodeSize.minimum': `(${width},${top})`,
+        // The layered algorithm lays out a downward graph transposed, and does not transpose this size with it.
+        'elk.nodeSize.minimum': isParallel ? `(${width},${top})` : `(${top},${width})`,
       },
     };
   };
