@@ -1,6 +1,6 @@
 /** Describes what the cluster's statechart and its children wait for, from the labels of their states. */
 import type { ActorRefFrom } from 'xstate';
-import type { StateWords } from '#inspector/state-words.ts';
+import { wordsOf, type StateLabel, type StateWords } from '#inspector/state-words.ts';
 import type { containerMachine } from '../machines/containers/container.machine.ts';
 import type { ClusterSnapshot } from './cluster-facts.ts';
 
@@ -60,5 +60,7 @@ function formatWaits(waits: readonly Wait[]): string {
 /** Returns the labels of the innermost labelled active states, which are more specific than those of their ancestors. */
 export function wordsIn(snapshot: Labelled | undefined): readonly StateWords[] {
   const all = Object.entries(snapshot?.getMeta() ?? {}).filter(([, meta]) => meta !== undefined);
-  return all.filter(([id]) => !all.some(([other]) => other.startsWith(`${id}.`))).map(([, meta]) => meta as StateWords);
+  return all
+    .filter(([id]) => !all.some(([other]) => other.startsWith(`${id}.`)))
+    .map(([id, meta]) => wordsOf(id.slice(id.lastIndexOf('.') + 1), meta as StateLabel));
 }

@@ -2,7 +2,7 @@
 import type { AnyStateMachine, AnyStateNode, AnyTransitionDefinition } from 'xstate';
 import { digest } from './digest.ts';
 import { redacted } from './serialize.ts';
-import type { StateWords } from './state-words.ts';
+import { wordsOf, type StateLabel } from './state-words.ts';
 import type { MachineDefinition, StateDefinition, TransitionDefinition } from './feed-format.ts';
 
 /** The source text of an inline guard or action is truncated to this length. */
@@ -57,7 +57,7 @@ function stateOf(node: AnyStateNode): StateDefinition {
     ...(node.type === 'history' && { history: node.history === 'deep' ? ('deep' as const) : ('shallow' as const) }),
     ...(initial !== undefined && { initial }),
     ...(typeof node.description === 'string' && { description: node.description }),
-    ...(isStateLabel(node.meta) && { words: labelOf(node.meta) }),
+    ...(isStateLabel(node.meta) && { words: wordsOf(node.key, node.meta) }),
     tags: node.tags,
     entry: names(node.entry),
     exit: names(node.exit),
@@ -67,22 +67,10 @@ function stateOf(node: AnyStateNode): StateDefinition {
   };
 }
 
-const tones: readonly unknown[] = ['good', 'busy', 'bad', 'idle'] satisfies StateWords['tone'][];
+const tones: readonly unknown[] = ['good', 'busy', 'bad', 'idle'] satisfies StateLabel['tone'][];
 
-function isStateLabel(meta: unknown): meta is StateWords {
-  return (
-    typeof meta === 'object' &&
-    meta !== null &&
-    'name' in meta &&
-    typeof meta.name === 'string' &&
-    'tone' in meta &&
-    tones.includes(meta.tone)
-  );
-}
-
-/** Copies only the label fields. The rest of `meta` is the program's own data and must not enter the feed. */
-function labelOf({ name, tone, waitsFor, operator }: StateWords): StateWords {
-  return { name, tone, ...(typeof waitsFor === 'string' && { waitsFor }), ...(typeof operator === 'string' && { operator }) };
+function isStateLabel(meta: unknown): meta is StateLabel {
+  return typeof meta === 'object' && meta !== null && 'tone' in meta && tones.includes(meta.tone);
 }
 
 /** The default target of a history state. If it declares none, this is `undefined`, and its parent's initial state applies. */

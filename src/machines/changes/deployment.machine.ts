@@ -4,9 +4,11 @@
  */
 import { assign, setup } from 'xstate';
 import { delaysOf } from '../shared/delays.ts';
-import { deploymentLabels as labels } from './deployment.labels.ts';
+import { stable, waiting, type StateMeta } from '../shared/labels.ts';
 import { promiseSlot } from '../shared/slots.ts';
-import type { StateMeta } from '../shared/labels.ts';
+
+const seeSsh = 'Check that `ssh` reaches every host.';
+const seeJournal = "Read the journal of the part's units on the named host.";
 
 /** The passes of each stage. A pass is the name of a part, or `null` for all parts, host by host. */
 export type Outline = readonly (readonly (string | null)[])[];
@@ -73,7 +75,7 @@ export const deploymentMachine = setup({
   initial: 'planning',
   states: {
     planning: {
-      meta: labels.planning,
+      meta: waiting('every host to pass the preflight', seeSsh),
       invoke: {
         ...step,
         id: 'makePlan',
@@ -83,7 +85,7 @@ export const deploymentMachine = setup({
       after: shortDeadline,
     },
     confirming: {
-      meta: labels.confirming,
+      meta: waiting('the operator to confirm', 'Answer the question, or pass --yes.'),
       invoke: {
         ...step,
         id: 'approvePlan',
@@ -92,24 +94,28 @@ export const deploymentMachine = setup({
       },
       after: shortDeadline,
     },
-    locking: { meta: labels.locking, invoke: { ...step, id: 'lockHosts', src: 'lockHosts', onDone: 'uploading' }, after: shortDeadline },
+    locking: {
+      meta: waiting('the lock of every host', 'Wait for the other deploy to finish.'),
+      invoke: { ...step, id: 'lockHosts', src: 'lockHosts', onDone: 'uploading' },
+      after: shortDeadline,
+    },
     uploading: {
-      meta: labels.supplying,
+      meta: waiting('packages, Regent and the node image to reach every host', "Check the hosts' package sources."),
       invoke: { ...step, id: 'uploadToHosts', src: 'uploadToHosts', onDone: 'vacatingHosts' },
       after: longDeadline,
     },
     vacatingHosts: {
-      meta: labels.vacating,
+      meta: waiting('the storage to heal and the containers to move', 'Check `./regent status`.'),
       invoke: { ...step, id: 'vacateHosts', src: 'vacateHosts', onDone: 'recordingStage' },
       after: longDeadline,
     },
     recordingStage: {
-      meta: labels.recording,
+      meta: waiting('every host to store the record', seeSsh),
       invoke: { ...step, id: 'recordStage', src: 'recordStage', onDone: 'removingHosts' },
       after: shortDeadline,
     },
     removingHosts: {
-      meta: labels.retiring,
+      meta: waiting('its services to stop', seeJournal),
       invoke: { ...step, id: 'retireHosts', src: 'retireHosts', onDone: 'applying' },
       after: shortDeadline,
     },
@@ -119,7 +125,7 @@ export const deploymentMachine = setup({
       initial: 'starting',
       states: {
         starting: {
-          meta: labels.starting,
+          meta: waiting('files to be written and units to start', seeJournal),
           invoke: {
             ...step,
             id: 'startPass',
@@ -130,17 +136,17 @@ export const deploymentMachine = setup({
         },
         choosingHost: { always: [{ guard: 'hasHostToRestart', target: 'awaitingOtherHosts' }, { target: 'verifying' }] },
         awaitingOtherHosts: {
-          meta: labels.awaitingOthers,
+          meta: waiting('the other hosts to be healthy', 'Repair them, or pass --force.'),
           invoke: { ...step, id: 'awaitOthers', src: 'awaitOthers', onDone: 'restarting' },
           after: longDeadline,
         },
         restarting: {
-          meta: labels.restarting,
+          meta: waiting('its units to restart', seeJournal),
           invoke: { ...step, id: 'restartHost', src: 'restartHost', onDone: { target: 'choosingHost', actions: 'nextHost' } },
           after: longDeadline,
         },
         verifying: {
-          meta: labels.verifying,
+          meta: waiting('the part to be healthy on every host', seeJournal),
           invoke: {
             ...step,
             id: 'finishPass',
@@ -152,7 +158,7 @@ export const deploymentMachine = setup({
       },
     },
     awaitingJupyter: {
-      meta: labels.settling,
+      meta: waiting('healthy containers with the new settings', 'Check `./regent status`.'),
       invoke: {
         ...step,
         id: 'awaitJupyter',
@@ -161,8 +167,8 @@ export const deploymentMachine = setup({
       },
       after: longDeadline,
     },
-    deployed: { tags: 'deployed', meta: labels.deployed, type: 'final' },
-    declined: { meta: labels.declined, type: 'final' },
-    failed: { tags: 'failed', meta: labels.failed, type: 'final' },
+    deployed: { tags: 'deployed', meta: stable(), type: 'final' },
+    declined: { meta: stable(), type: 'final' },
+    failed: { tags: 'failed', meta: stable({ tone: 'bad' }), type: 'final' },
   },
 });

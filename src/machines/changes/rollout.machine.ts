@@ -11,7 +11,11 @@ import { required, withEvent } from '../shared/params.ts';
 import { reportWriteError, reportWriteTimeout, timedOut } from '../shared/report.ts';
 import { nodeToCheck, rollout, stepOf, type RolloutContext } from './rollout.setup.ts';
 import { reasonOf } from '../shared/slots.ts';
-import { rolloutLabels as labels } from '../shared/labels.ts';
+import { advice, stable, waiting } from '../shared/labels.ts';
+
+const abortRollout = 'To roll back, run `./regent apply --abort`.';
+const savingLabel = waiting('the infra etcd to store the rollout', advice.infraEtcd);
+const checkingLabel = waiting('a new container to pass its health check', abortRollout);
 
 const when = (params: RolloutStep['kind']) => ({ type: 'isStep', params }) as const;
 const during = (params: RolloutStep['kind']) => ({ guard: { type: 'isStepOver', params }, target: 'awaitingMembers' }) as const;
@@ -35,9 +39,9 @@ export const rolloutMachine = rollout.createMachine({
     },
   },
   states: {
-    idle: { tags: 'idle', meta: labels.idle, always: { guard: 'isActive', target: 'active' } },
+    idle: { tags: 'idle', meta: stable({ name: 'no rollout' }), always: { guard: 'isActive', target: 'active' } },
     saving: {
-      meta: labels.saving,
+      meta: savingLabel,
       invoke: {
         id: 'saveRollout',
         src: 'saveRollout',
@@ -47,9 +51,9 @@ export const rolloutMachine = rollout.createMachine({
       },
       after: { storeMs: { target: 'retryingSave', actions: reportWriteTimeout('rollout') } },
     },
-    retryingSave: retryState('saving', labels.saving),
+    retryingSave: retryState('saving', savingLabel),
     awaitingKernels: {
-      meta: labels.awaitingKernels,
+      meta: waiting('the running cells in a container to finish', advice.shortenWait),
       description: 'Waiting for busy kernels does not count against the deadline.',
       always: { guard: not('isAwaitingKernels'), target: 'active' },
     },
@@ -66,7 +70,7 @@ export const rolloutMachine = rollout.createMachine({
       },
       states: {
         awaitingMembers: {
-          meta: labels.waiting,
+          meta: waiting('every container to be an etcd voter before the rollout continues', abortRollout),
           exit: 'selectContainer',
           always: [
             { guard: when('fail'), target: '#rollout.saving', actions: { type: 'rollBack', params: stepFailure } },
@@ -84,17 +88,27 @@ export const rolloutMachine = rollout.createMachine({
             },
           ],
         },
-        replacingFollower: { meta: labels.replacingFollower, entry: 'retire', exit: 'cancelRetirement', always: during('replaceFollower') },
-        replacingLeader: { meta: labels.replacingLeader, entry: 'retire', exit: 'cancelRetirement', always: during('replaceLeader') },
+        replacingFollower: {
+          meta: waiting('the rollout to stop a follower', abortRollout),
+          entry: 'retire',
+          exit: 'cancelRetirement',
+          always: during('replaceFollower'),
+        },
+        replacingLeader: {
+          meta: waiting('an updated container to take over as leader', abortRollout),
+          entry: 'retire',
+          exit: 'cancelRetirement',
+          always: during('replaceLeader'),
+        },
         blocked: {
-          meta: labels.blocked,
+          meta: waiting('a new container to be placed or to serve Jupyter', 'If this lasts, the rollout is rolled back.'),
           description: 'An overload stretches the deadline, so it restarts when one begins or ends.',
           always: during('blocked'),
           on: { 'load.changed': { target: 'blocked', reenter: true } },
           after: { rolloutBlockedMs: { target: '#rollout.saving', actions: { type: 'rollBack', params: stepFailure } } },
         },
         checking: {
-          meta: labels.checking,
+          meta: checkingLabel,
           description: 'The share is writable, Jupyter starts, and a kernel runs a cell.',
           always: during('check'),
           invoke: {
@@ -117,7 +131,7 @@ export const rolloutMachine = rollout.createMachine({
           after: { rolloutCheckMs: { target: 'retryingCheck', actions: { type: 'noteFailed', params: { reason: timedOut } } } },
         },
         retryingCheck: {
-          ...retryState('checking', labels.checking),
+          ...retryState('checking', checkingLabel),
           always: [
             during('check'),
             {

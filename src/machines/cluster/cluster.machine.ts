@@ -24,7 +24,10 @@ import { tearingDown } from './tearing-down.state.ts';
 import { retryState } from '../shared/delays.ts';
 import { withEvent } from '../shared/params.ts';
 import { reportError, reportTimeout } from '../shared/report.ts';
-import { clusterLabels as labels } from '../shared/labels.ts';
+import { advice, stable, waiting } from '../shared/labels.ts';
+
+const leaseLabel = waiting('the lease, which a previous daemon may still hold', advice.infraEtcd);
+const loadingLabel = waiting('the infra etcd to return the cluster state', advice.infraEtcd);
 
 export const clusterMachine = chart.createMachine({
   id: 'cluster',
@@ -34,7 +37,7 @@ export const clusterMachine = chart.createMachine({
   on: { decision: { actions: withEvent('forwardReport') }, 'load.changed': { actions: withEvent('noteLoad') } },
   states: {
     acquiringLease: {
-      meta: labels.takingCharge,
+      meta: leaseLabel,
       description: 'Only one daemon is active: the previous lease must expire first. Meanwhile a standby fences a lost leader.',
       invoke: [
         {
@@ -47,10 +50,10 @@ export const clusterMachine = chart.createMachine({
         { id: 'fenceLostLeader', src: 'fenceLostLeader', input: {}, onError: exitOnFailure('fenceLostLeader') },
       ],
     },
-    retryingLease: retryState('acquiringLease', labels.takingCharge),
+    retryingLease: retryState('acquiringLease', leaseLabel),
     loading: {
       tags: 'loading',
-      meta: labels.loading,
+      meta: loadingLabel,
       invoke: {
         id: 'loadCluster',
         src: 'loadCluster',
@@ -80,7 +83,7 @@ export const clusterMachine = chart.createMachine({
       },
       after: { storeMs: { target: 'retryingLoad', actions: reportTimeout('store.load_failed') } },
     },
-    retryingLoad: { ...retryState('loading', labels.loading), tags: 'loading' },
+    retryingLoad: { ...retryState('loading', loadingLabel), tags: 'loading' },
 
     managing: {
       tags: 'managing',
@@ -196,7 +199,7 @@ export const clusterMachine = chart.createMachine({
       states: {
         containers: {
           initial: 'monitoring',
-          states: { monitoring: { meta: labels.running, on: { 'cluster.tearDown': '#cluster.tearingDown' } } },
+          states: { monitoring: { meta: stable(), on: { 'cluster.tearDown': '#cluster.tearingDown' } } },
         },
         session,
         placement,

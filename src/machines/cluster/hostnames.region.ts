@@ -2,16 +2,19 @@
 import { and, not, or } from 'xstate';
 import { retryState } from '../shared/delays.ts';
 import { reportError, reportTimeout } from '../shared/report.ts';
-import { clusterLabels as labels } from '../shared/labels.ts';
+import { advice, stable, waiting } from '../shared/labels.ts';
 import { chart } from './chart.ts';
 import { nodesToAudit, nodesToPublish, tableOf } from './context.ts';
+
+const upToDateLabel = stable({ name: 'names are current' });
+const publishingLabel = waiting('the hosts files to be updated', advice.container, { name: 'publishing names' });
 
 export const hostnames = chart.createStateConfig({
   initial: 'upToDate',
   states: {
     upToDate: {
       tags: 'hostnamesCurrent',
-      meta: labels.current,
+      meta: upToDateLabel,
       always: [
         { guard: 'hasNamesToAssign', target: 'upToDate', reenter: true, actions: 'assignNames' },
         { guard: and(['hasNamesToPublish', 'isFailingOver']), target: 'awaitingFailover' },
@@ -27,7 +30,7 @@ export const hostnames = chart.createStateConfig({
     },
     auditing: {
       tags: 'hostnamesCurrent',
-      meta: labels.current,
+      meta: upToDateLabel,
       description: 'Rewrites every hosts file to undo external changes. A pending update takes priority.',
       always: [
         { guard: 'hasNamesToAssign', target: 'upToDate' },
@@ -58,7 +61,7 @@ export const hostnames = chart.createStateConfig({
       },
     },
     awaitingFailover: {
-      meta: labels.publishing,
+      meta: publishingLabel,
       description: 'Delays the hosts files briefly, to leave the CPU to the starting Jupyter.',
       always: [
         { guard: or(['hasNamesToAssign', not('hasNamesToPublish')]), target: 'upToDate' },
@@ -67,7 +70,7 @@ export const hostnames = chart.createStateConfig({
       after: { namesWaitMs: 'publishing' },
     },
     publishing: {
-      meta: labels.publishing,
+      meta: publishingLabel,
       invoke: {
         id: 'publishNames',
         src: 'publishNames',
@@ -91,6 +94,6 @@ export const hostnames = chart.createStateConfig({
         { target: 'upToDate' },
       ],
     },
-    retryingPublish: retryState('upToDate', labels.publishing),
+    retryingPublish: retryState('upToDate', publishingLabel),
   },
 });

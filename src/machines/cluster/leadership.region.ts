@@ -1,9 +1,11 @@
 /** Tracks the etcd leader, and detects a lost quorum. */
 import { not } from 'xstate';
 import { createEvent } from '../../domain/events/catalog.ts';
-import { clusterLabels as labels } from '../shared/labels.ts';
+import { advice, stable, waiting } from '../shared/labels.ts';
 import { withEvent } from '../shared/params.ts';
 import { chart, leadershipActions } from './chart.ts';
+
+const electingLabel = waiting('etcd in the containers to elect a leader', advice.etcd);
 
 /**
  * The quorum counts as lost after `quorumLossMs` without a leader, if too few members are healthy. The report is repeated, because the
@@ -36,16 +38,23 @@ export const leadership = chart.createStateConfig({
     },
   },
   states: {
-    awaitingFirstLeader: { meta: labels.leaderUnknown, after: detectQuorumLoss('awaitingFirstLeader') },
-    electing: { meta: labels.electing, after: detectQuorumLoss('electing') },
+    awaitingFirstLeader: {
+      meta: waiting('etcd in the containers to elect its first leader', advice.etcd),
+      after: detectQuorumLoss('awaitingFirstLeader'),
+    },
+    electing: { meta: electingLabel, after: detectQuorumLoss('electing') },
     awaitingSlowMembers: {
-      meta: labels.electing,
+      meta: electingLabel,
       description: 'No leader is known, but the overloaded daemon may only be missing the responses.',
       always: { guard: not('mayQuorumBeSlow'), target: 'electing' },
       after: {
         overloadGraceMs: [{ guard: 'hasLostQuorum', target: 'electing', actions: 'raiseQuorumLost' }, { target: 'electing' }],
       },
     },
-    elected: { tags: 'leaderElected', meta: labels.settled, on: { 'leader.vanished': { target: 'electing', actions: 'forgetLeader' } } },
+    elected: {
+      tags: 'leaderElected',
+      meta: stable({ name: 'leader elected' }),
+      on: { 'leader.vanished': { target: 'electing', actions: 'forgetLeader' } },
+    },
   },
 });

@@ -5,11 +5,13 @@ import { drain, undrain, withKernelWait } from '../../domain/changes/operator-co
 import { retryState } from '../shared/delays.ts';
 import { required, withEvent } from '../shared/params.ts';
 import { reportError, reportTimeout, reportWriteError } from '../shared/report.ts';
-import { clusterLabels as labels } from '../shared/labels.ts';
+import { advice, stable, waiting } from '../shared/labels.ts';
 import { chart, exitOnFailure } from './chart.ts';
 import { memberNode, wantedSize } from './context.ts';
 import { kernelWaitMs, leavingStep, ineligibleLeaders } from './maintenance.actions.ts';
 import { nonCandidates } from './switchover.ts';
+
+const saveLabel = waiting('the infra etcd to store the command', advice.infraEtcd);
 
 /** The timer id of a scale command that is deferred until the cluster has formed. A later command replaces it. */
 const waitingScale = 'waitingScale';
@@ -18,7 +20,7 @@ const waitingScale = 'waitingScale';
 const onSwitchover = { 'leader.switchover': { guard: withEvent('canSwitchOver'), target: 'switchingOver' } } as const;
 
 export const maintenance = chart.createStateConfig({
-  meta: labels.maintained,
+  meta: stable({ name: 'no container to move' }),
   description:
     'Drains agents and removes surplus slots: the leadership moves first, then one container at a time. Containers that share an agent ' +
     'are rebalanced when another agent has capacity.',
@@ -80,7 +82,7 @@ export const maintenance = chart.createStateConfig({
   states: {
     savingCommand: {
       tags: 'savingCommand',
-      meta: labels.recordingOrders,
+      meta: saveLabel,
       invoke: {
         id: 'saveCommands',
         src: 'saveCommands',
@@ -90,7 +92,7 @@ export const maintenance = chart.createStateConfig({
       },
       after: { storeMs: 'retryingSave' },
     },
-    retryingSave: { ...retryState('savingCommand', labels.recordingOrders), tags: 'savingCommand' },
+    retryingSave: { ...retryState('savingCommand', saveLabel), tags: 'savingCommand' },
     idle: {
       always: [
         {
@@ -104,7 +106,7 @@ export const maintenance = chart.createStateConfig({
       on: onSwitchover,
     },
     unbalanced: {
-      meta: labels.crowded,
+      meta: stable({ name: 'containers share an agent', tone: 'idle' }),
       description: 'Losing an agent with two of three containers would cost etcd its quorum.',
       always: { guard: not('shouldRebalance'), target: 'idle' },
       entry: assign({ rebalanceWaitMs: null }),
@@ -112,7 +114,7 @@ export const maintenance = chart.createStateConfig({
       after: { rebalanceEveryMs: 'awaitingRebalanceOffer' },
     },
     awaitingRebalanceOffer: {
-      meta: labels.seekingRoom,
+      meta: waiting('an offer from a Mesos agent that has fewer containers', advice.retries),
       entry: 'reviveOffers',
       always: { guard: not('shouldRebalance'), target: 'idle' },
       on: {
@@ -123,7 +125,7 @@ export const maintenance = chart.createStateConfig({
       after: { offersMs: 'unbalanced' },
     },
     evacuatingKernels: {
-      meta: labels.evacuating,
+      meta: waiting('the kernels of a container to finish their cells and save their variables', advice.shortenWait),
       description: 'The container takes no new kernels. If the cluster is degraded afterwards, the step is planned again.',
       exit: ['forgetRemoval', 'updateRollout'],
       always: { guard: not('isRemovalDue'), target: 'awaitingReports' },
@@ -160,7 +162,7 @@ export const maintenance = chart.createStateConfig({
     },
     transferringLeadership: {
       tags: 'transferringLeadership',
-      meta: labels.handingOver,
+      meta: waiting('the leadership to move off a container that is being removed', advice.etcd),
       invoke: {
         id: 'transferLeadership',
         src: 'transferLeadership',
@@ -175,7 +177,7 @@ export const maintenance = chart.createStateConfig({
     },
     switchingOver: {
       tags: 'transferringLeadership',
-      meta: labels.switchingOver,
+      meta: waiting('the leadership to move to the chosen follower', advice.etcd),
       description: 'Tried once and not stored. Jupyter follows the new leader as after any election.',
       entry: {
         type: 'report',
@@ -197,7 +199,7 @@ export const maintenance = chart.createStateConfig({
       after: { transferLeadershipMs: { target: 'awaitingReports', actions: reportTimeout('leader.transfer_failed') } },
     },
     awaitingReports: {
-      meta: labels.moving,
+      meta: waiting('the evicted container to be replaced or removed', advice.retries),
       description: 'Waits for the container reports to reflect the last step.',
       after: { awaitReportsMs: 'idle' },
     },

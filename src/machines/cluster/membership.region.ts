@@ -6,10 +6,12 @@ import { type RecoveryResult } from '../../domain/etcd/membership.ts';
 import { emptyNames } from '../../domain/containers/naming.ts';
 import { retryState } from '../shared/delays.ts';
 import { reportError, reportTimeout, reportWriteError, reportWriteTimeout } from '../shared/report.ts';
-import { clusterLabels as labels } from '../shared/labels.ts';
+import { advice, stable, waiting } from '../shared/labels.ts';
 import { chart, leadershipActions } from './chart.ts';
 import { votersOf, type ClusterContext } from './context.ts';
 import { type Survivors } from './setup.ts';
+
+const rebuildingLabel = waiting('a new etcd cluster to be forced from a survivor', advice.etcd);
 
 /** The target is absolute, because several states share this transition. */
 const recreateEtcd = { guard: 'areAllMembersDead', target: '#cluster.managing.membership.recreatingEtcd' } as const;
@@ -33,20 +35,20 @@ export const membership = chart.createStateConfig({
     'quorum.lost': '.quorumLost',
   },
   states: {
-    bootstrapping: { meta: labels.forming, always: [recreateEtcd, rebuild] },
+    bootstrapping: { meta: waiting('the containers to bootstrap etcd', 'Check the missing container.'), always: [recreateEtcd, rebuild] },
     complete: {
       tags: 'membershipComplete',
-      meta: labels.whole,
+      meta: stable({ name: 'membership complete' }),
       always: [recreateEtcd, rebuild],
       on: { 'membership.changing': 'repairing' },
     },
     repairing: {
-      meta: labels.repairing,
+      meta: waiting("etcd's member list to match the running containers", advice.retries),
       always: [recreateEtcd, rebuild],
       on: { 'membership.whole': { target: 'complete', actions: [...leadershipActions, reportComplete] } },
     },
     forcingNewCluster: {
-      meta: labels.rebuilding,
+      meta: rebuildingLabel,
       description: 'Mesos reports most members dead. A new cluster is forced from the most up-to-date survivor, then others join.',
       always: recreateEtcd,
       // Ignore membership reports from before the forced recovery.
@@ -90,7 +92,12 @@ export const membership = chart.createStateConfig({
     },
     quorumLost: {
       tags: 'quorumLost',
-      meta: labels.quorumLost,
+      meta: waiting(
+        'a majority of the etcd members to respond',
+        'Restore the containers. If they are permanently gone, run `./regent recover`: ' +
+          'etcd writes that the surviving members had not received are lost. Files in /shared stay.',
+        { tone: 'bad' },
+      ),
       // Before the first election, there are no hostnames to clear, and the membership chart bootstraps again by itself.
       always: [recreateEtcd, { guard: 'areAllInitialMembersDead', target: 'bootstrapping', actions: reportAllMembersLost }],
       initial: 'awaitingOperator',
@@ -124,7 +131,7 @@ export const membership = chart.createStateConfig({
           after: { rebuildMs: { target: 'awaitingOperator', actions: reportTimeout('quorum.force_failed') } },
         },
         recovering: {
-          meta: labels.rebuilding,
+          meta: rebuildingLabel,
           description: 'An operator confirms that the unresponsive members are permanently gone, which Mesos cannot know.',
           // The survivor may lead before the command returns, and its result must still be reported.
           on: { 'leader.settled': {} },
@@ -159,7 +166,7 @@ export const membership = chart.createStateConfig({
       },
     },
     recreatingEtcd: {
-      meta: labels.beginningAnew,
+      meta: waiting('the old route and hostnames to be cleared', advice.infraEtcd),
       description:
         'Mesos reports all members dead. The route is closed, the hostnames are cleared, and a new etcd cluster is bootstrapped.',
       entry: reportAllMembersLost,

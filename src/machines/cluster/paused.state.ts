@@ -2,9 +2,12 @@
 import { createEvent } from '../../domain/events/catalog.ts';
 import { retryState } from '../shared/delays.ts';
 import { reportWriteError } from '../shared/report.ts';
-import { clusterLabels as labels } from '../shared/labels.ts';
+import { advice, waiting } from '../shared/labels.ts';
 import { chart, exitOnFailure } from './chart.ts';
 import type { ClusterTag } from './context.ts';
+
+const pauseLabel = waiting('the infra etcd to store the pause', advice.infraEtcd);
+const resumingLabel = waiting('the infra etcd to clear the pause', advice.infraEtcd);
 
 const saving: ClusterTag[] = ['paused', 'savingCommand'];
 
@@ -25,7 +28,7 @@ export const paused = chart.createStateConfig({
   states: {
     savingPause: {
       tags: saving,
-      meta: labels.pausing,
+      meta: pauseLabel,
       invoke: {
         id: 'savePause',
         src: 'saveCommands',
@@ -36,11 +39,19 @@ export const paused = chart.createStateConfig({
       on: { 'cluster.resume': 'resuming' },
       after: { storeMs: 'retryingPause' },
     },
-    retryingPause: { ...retryState('savingPause', labels.pausing), tags: saving, on: { 'cluster.resume': 'resuming' } },
-    awaitingResume: { tags: 'paused', meta: labels.paused, on: { 'cluster.resume': 'resuming' } },
+    retryingPause: { ...retryState('savingPause', pauseLabel), tags: saving, on: { 'cluster.resume': 'resuming' } },
+    awaitingResume: {
+      tags: 'paused',
+      meta: waiting(
+        'an operator to run `./regent resume`, because changes and repairs are paused',
+        'Run `./regent resume` when your work is done.',
+        { name: 'paused' },
+      ),
+      on: { 'cluster.resume': 'resuming' },
+    },
     resuming: {
       tags: saving,
-      meta: labels.resuming,
+      meta: resumingLabel,
       invoke: {
         id: 'saveResume',
         src: 'saveCommands',
@@ -53,6 +64,6 @@ export const paused = chart.createStateConfig({
       },
       after: { storeMs: 'retryingResume' },
     },
-    retryingResume: { ...retryState('resuming', labels.resuming), tags: saving },
+    retryingResume: { ...retryState('resuming', resumingLabel), tags: saving },
   },
 });

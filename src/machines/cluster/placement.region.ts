@@ -1,13 +1,13 @@
 /** Requests offers while a container needs one. */
 import { and, not, or } from 'xstate';
-import { clusterLabels as labels } from '../shared/labels.ts';
+import { advice, stable, waiting } from '../shared/labels.ts';
 import { chart } from './chart.ts';
 
 export const placement = chart.createStateConfig({
   initial: 'allPlaced',
   states: {
     allPlaced: {
-      meta: labels.enough,
+      meta: stable(),
       always: [
         { guard: 'hasShortage', target: 'awaitingResources' },
         { guard: and(['hasContainerToLaunch', 'isFailingOver']), target: 'awaitingFailover' },
@@ -15,19 +15,19 @@ export const placement = chart.createStateConfig({
       ],
     },
     awaitingFailover: {
-      meta: labels.jupyterFirst,
+      meta: waiting('Jupyter to fail over before a replacement is launched', advice.retries),
       description: 'Delays the replacement briefly, to leave the CPU to the starting Jupyter and its kernels.',
       always: { guard: or(['hasShortage', not('hasContainerToLaunch')]), target: 'allPlaced' },
       after: { launchWaitMs: 'awaitingOffers' },
     },
     awaitingOffers: {
-      meta: labels.seekingOffers,
+      meta: waiting('an offer from Mesos for the missing container', advice.master),
       entry: 'reviveOffers',
       always: { guard: or(['hasShortage', not('hasContainerToLaunch')]), target: 'allPlaced' },
       after: { reviveEveryMs: { target: 'awaitingOffers', reenter: true } },
     },
     awaitingResources: {
-      meta: labels.tooFewResources,
+      meta: waiting('a Mesos offer with enough resources', 'Add agent capacity, or lower `--cpus` and `--mem`.'),
       description: 'Offers may still be suppressed, so they are revived periodically.',
       entry: 'reviveOffers',
       always: { guard: not('hasShortage'), target: 'allPlaced' },

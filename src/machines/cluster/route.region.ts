@@ -1,6 +1,6 @@
 /** Whether the route to Jupyter is open. */
 import { createEvent } from '../../domain/events/catalog.ts';
-import { clusterLabels as labels } from '../shared/labels.ts';
+import { advice, stable, waiting } from '../shared/labels.ts';
 import { withEvent } from '../shared/params.ts';
 import { chart, leadershipActions } from './chart.ts';
 
@@ -11,10 +11,10 @@ export const route = chart.createStateConfig({
     'service.withdrawn': { target: '.closed', actions: [withEvent('noteRouteClosed'), 'shareRoute', ...leadershipActions] },
   },
   states: {
-    closed: { meta: labels.withdrawn },
+    closed: { meta: waiting('the route to Jupyter to open', 'Check what the Jupyter route waits for.', { name: 'route closed' }) },
     open: {
       tags: 'jupyterServing',
-      meta: labels.exposed,
+      meta: stable({ name: 'route open' }),
       on: {
         'service.silent': {
           target: 'jupyterUnresponsive',
@@ -22,6 +22,9 @@ export const route = chart.createStateConfig({
         },
       },
     },
-    jupyterUnresponsive: { tags: 'jupyterUnresponsive', meta: labels.silent },
+    jupyterUnresponsive: {
+      tags: 'jupyterUnresponsive',
+      meta: waiting('Jupyter to respond', advice.container, { name: 'Jupyter unresponsive', tone: 'bad' }),
+    },
   },
 });

@@ -4,8 +4,10 @@ import { createEvent } from '../../domain/events/catalog.ts';
 import { retryState } from '../shared/delays.ts';
 import { required, withEvent } from '../shared/params.ts';
 import { reportWriteError, reportWriteTimeout } from '../shared/report.ts';
-import { clusterLabels as labels } from '../shared/labels.ts';
+import { advice, stable, waiting } from '../shared/labels.ts';
 import { chart } from './chart.ts';
+
+const saveLabel = waiting('the infra etcd to store the framework id', advice.infraEtcd);
 
 const dropAllOffers = { type: 'dropOffers', params: 'all' } as const;
 
@@ -13,7 +15,7 @@ export const session = chart.createStateConfig({
   initial: 'subscribing',
   states: {
     subscribing: {
-      meta: labels.subscribing,
+      meta: waiting('a Mesos master to accept the subscription', advice.master),
       on: {
         'session.subscribed': {
           target: 'savingFrameworkId',
@@ -22,7 +24,7 @@ export const session = chart.createStateConfig({
       },
     },
     savingFrameworkId: {
-      meta: labels.recording,
+      meta: saveLabel,
       description: 'The framework id is stored before anything is launched under it.',
       invoke: {
         id: 'saveFrameworkId',
@@ -46,7 +48,7 @@ export const session = chart.createStateConfig({
       on: { 'offers.received': { actions: withEvent('holdOffers') } },
     },
     frameworkRemoved: {
-      meta: labels.removed,
+      meta: waiting('the tasks of the removed framework to stop', advice.retries, { tone: 'bad' }),
       description:
         'Mesos removed the framework. The new id is stored only after the executor shutdown period, so that a daemon that takes over ' +
         'does not assume that the old tasks are gone.',
@@ -75,12 +77,12 @@ export const session = chart.createStateConfig({
       },
     },
     retryingSave: {
-      ...retryState('savingFrameworkId', labels.recording),
+      ...retryState('savingFrameworkId', saveLabel),
       on: { 'offers.received': { actions: withEvent('holdOffers') } },
     },
     subscribed: {
       tags: 'subscribed',
-      meta: labels.subscribed,
+      meta: stable(),
       after: { reconcileEveryMs: { target: 'subscribed', reenter: true, actions: 'reconcileImplicitly' } },
       on: {
         'offers.received': { actions: [withEvent('placeOffers'), 'updateRollout'] },

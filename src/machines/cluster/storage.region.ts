@@ -1,6 +1,6 @@
 /** Whether the shared storage is available. */
 import { createEvent } from '../../domain/events/catalog.ts';
-import { clusterLabels as labels } from '../shared/labels.ts';
+import { advice, stable, waiting } from '../shared/labels.ts';
 import { chart, leadershipActions } from './chart.ts';
 
 export const storage = chart.createStateConfig({
@@ -15,16 +15,16 @@ export const storage = chart.createStateConfig({
     ],
   },
   states: {
-    unknown: { meta: labels.storageUnknown },
+    unknown: { meta: stable({ name: 'storage not checked yet', tone: 'idle' }) },
     available: {
       tags: 'storageAvailable',
-      meta: labels.storageAvailable,
+      meta: stable({ name: 'storage available' }),
       on: { 'storage.changed': { guard: ({ event }) => event.available } },
     },
     // Report an outage only once, although each probed container may give a different error.
     unavailable: {
       tags: 'storageUnavailable',
-      meta: labels.storageUnavailable,
+      meta: waiting('the shared storage to become writable', advice.storage, { name: 'storage unavailable', tone: 'bad' }),
       on: { 'storage.changed': { guard: ({ event }) => !event.available } },
     },
   },

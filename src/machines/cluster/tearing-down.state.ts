@@ -2,12 +2,12 @@
 import { createEvent } from '../../domain/events/catalog.ts';
 import { retryState } from '../shared/delays.ts';
 import { reportError } from '../shared/report.ts';
-import { clusterLabels as labels } from '../shared/labels.ts';
+import { advice, waiting } from '../shared/labels.ts';
 import { chart } from './chart.ts';
 
 export const tearingDown = chart.createStateConfig({
   tags: 'tearingDown',
-  meta: labels.tearingDown,
+  meta: waiting('Mesos to remove the framework and its tasks', advice.master),
   description: 'Requested by `down`: stops all repairs, tears down the framework and its tasks, then deletes their records.',
   initial: 'removingFramework',
   states: {

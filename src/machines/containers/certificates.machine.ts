@@ -4,7 +4,7 @@ import { createEvent } from '../../domain/events/catalog.ts';
 import { delaysOf } from '../shared/delays.ts';
 import { reported } from '../shared/report.ts';
 import { promiseSlot, reasonOf } from '../shared/slots.ts';
-import { certificatesLabels as labels, type StateMeta } from '../shared/labels.ts';
+import { advice, stable, waiting, type StateMeta } from '../shared/labels.ts';
 
 export const certificatesMachine = setup({
   types: { meta: {} as StateMeta },
@@ -18,7 +18,7 @@ export const certificatesMachine = setup({
   initial: 'renewing',
   states: {
     renewing: {
-      meta: labels.renewing,
+      meta: waiting('the containers to install the certificates that are due', advice.container),
       invoke: {
         id: 'renewCertificates',
         src: 'renewCertificates',
@@ -28,6 +28,6 @@ export const certificatesMachine = setup({
       },
       after: { renewMs: { target: 'awaitingNextRenewal', actions: { type: 'reportFailure', params: 'a container is unresponsive' } } },
     },
-    awaitingNextRenewal: { meta: labels.waiting, after: { renewEveryMs: 'renewing' } },
+    awaitingNextRenewal: { meta: stable({ tone: 'idle' }), after: { renewEveryMs: 'renewing' } },
   },
 });

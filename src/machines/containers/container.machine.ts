@@ -12,7 +12,18 @@ import { limits } from '../shared/limits.ts';
 import { required, withEvent } from '../shared/params.ts';
 import { reportTaskError, reportTaskTimeout } from '../shared/report.ts';
 import { reasonOf } from '../shared/slots.ts';
-import { containerLabels as labels } from '../shared/labels.ts';
+import { advice, stable, waiting } from '../shared/labels.ts';
+
+const offeredLabel = waiting('the infra etcd to store the launch', advice.infraEtcd);
+const provisioningLabel = waiting('an SSH connection', advice.container);
+const hostKeyLabel = waiting('the infra etcd to store the host key', advice.infraEtcd);
+const saveStartLabel = waiting('the infra etcd to store the start of its member', advice.infraEtcd);
+const startingEtcdLabel = waiting('the supervisor in the container to start etcd', advice.container);
+const fencingLabel = waiting('any serving lease that it holds to expire', advice.retries, {
+  name: 'unreachable, removed from etcd',
+  tone: 'bad',
+});
+const replacingLabel = waiting('the infra etcd to delete its record', advice.infraEtcd, { name: 'lost, being replaced', tone: 'bad' });
 
 /** The container is then handled like one on a lost host. */
 const abandonUnconfirmed = {
@@ -42,7 +53,9 @@ export const containerMachine = container.createMachine({
     deciding: { always: [{ guard: 'isAdopted', target: 'adopting' }, { target: 'awaitingOffer' }] },
 
     awaitingOffer: {
-      meta: labels.wanted,
+      meta: waiting('a Mesos offer with enough resources', 'Check on the Mesos master that agents are registered and have capacity.', {
+        tone: 'idle',
+      }),
       entry: { type: 'notifyPhase', params: { phase: 'wanted' } },
       on: {
         'offer.assigned': {
@@ -58,7 +71,7 @@ export const containerMachine = container.createMachine({
     },
 
     offered: {
-      meta: labels.offered,
+      meta: offeredLabel,
       description: 'The intent is stored before the launch, so that a restart launches at most once.',
       entry: { type: 'notifyPhase', params: { phase: 'launching' } },
       invoke: {
@@ -86,13 +99,13 @@ export const containerMachine = container.createMachine({
       },
     },
     retryingOffer: {
-      ...retryState('awaitingOffer', labels.offered),
+      ...retryState('awaitingOffer', offeredLabel),
       description: 'Limits the retry rate if the store fails immediately.',
       entry: { type: 'notifyPhase', params: { phase: 'launching' } },
     },
 
     launching: {
-      meta: labels.launching,
+      meta: waiting('Mesos to start the task', advice.agent),
       entry: {
         type: 'report',
         params: ({ context }) =>
@@ -122,7 +135,7 @@ export const containerMachine = container.createMachine({
           always: { guard: not('isOverloaded'), ...launchTimedOut },
         },
         unconfirmed: {
-          meta: labels.doubtful,
+          meta: waiting('Mesos to confirm the launch', advice.master, { name: 'launch unconfirmed' }),
           description: "A failed ACCEPT may still have arrived. Only the task's status settles it.",
           entry: 'reconcileTask',
           on: {
@@ -150,7 +163,7 @@ export const containerMachine = container.createMachine({
     },
 
     adopting: {
-      meta: labels.adopting,
+      meta: waiting("Mesos to report the task's state", advice.master),
       description: 'Found in the store after a restart, until Mesos or its own etcd member shows that it runs.',
       entry: { type: 'notifyPhase', params: { phase: 'launching' } },
       on: {
@@ -234,7 +247,7 @@ export const containerMachine = container.createMachine({
       },
       states: {
         provisioning: {
-          meta: labels.provisioning,
+          meta: provisioningLabel,
           id: 'provisioning',
           entry: ['countAttempt', { type: 'notifyPhase', params: { phase: 'provisioning' } }],
           invoke: {
@@ -264,10 +277,10 @@ export const containerMachine = container.createMachine({
         },
         retryingProvision: {
           entry: 'discountOverloadedAttempt',
-          ...retryState([{ guard: 'canRetry', target: 'provisioning' }, { target: '#evicting' }], labels.provisioning),
+          ...retryState([{ guard: 'canRetry', target: 'provisioning' }, { target: '#evicting' }], provisioningLabel),
         },
         savingHostKey: {
-          meta: labels.pinned,
+          meta: hostKeyLabel,
           description: 'Address and host key are stored before the container joins etcd.',
           invoke: {
             id: 'recordPinned',
@@ -279,7 +292,7 @@ export const containerMachine = container.createMachine({
           after: { storeMs: { target: 'retryingSave', actions: reportTaskTimeout('container.record_failed') } },
         },
         retryingSave: {
-          ...retryState('savingHostKey', labels.pinned),
+          ...retryState('savingHostKey', hostKeyLabel),
           description: 'Store failures are retried indefinitely and do not count against the container.',
         },
 
@@ -289,9 +302,14 @@ export const containerMachine = container.createMachine({
           on: { 'member.joined': 'member' },
           states: {
             deciding: { always: [{ guard: 'hasJoinedBefore', target: 'catchingUp' }, { target: 'awaitingTurn' }] },
-            awaitingTurn: { meta: labels.waitingForTurn, on: { 'etcd.start': { target: 'savingStart', actions: withEvent('noteStart') } } },
+            awaitingTurn: {
+              meta: waiting('its turn to join etcd: one member is added at a time', 'Check what the etcd membership waits for.', {
+                name: 'joining etcd',
+              }),
+              on: { 'etcd.start': { target: 'savingStart', actions: withEvent('noteStart') } },
+            },
             savingStart: {
-              meta: labels.recordingStart,
+              meta: saveStartLabel,
               // Report `etcdStarted` before starting etcd, because a member may be running here from now on.
               entry: [assign({ etcdStarted: true }), { type: 'notifyPhase', params: { phase: 'joining' } }],
               invoke: {
@@ -305,12 +323,12 @@ export const containerMachine = container.createMachine({
               on: { 'etcd.start': { actions: withEvent('noteStart') } },
             },
             retryingSave: {
-              ...retryState('savingStart', labels.recordingStart),
+              ...retryState('savingStart', saveStartLabel),
               description: 'Keeps the start command, which an initial member receives only once.',
               on: { 'etcd.start': { actions: withEvent('noteStart') } },
             },
             startingEtcd: {
-              meta: labels.startingEtcd,
+              meta: startingEtcdLabel,
               entry: 'countAttempt',
               invoke: {
                 id: 'startEtcd',
@@ -339,10 +357,10 @@ export const containerMachine = container.createMachine({
             },
             retryingStart: {
               entry: 'discountOverloadedAttempt',
-              ...retryState([{ guard: 'canRetry', target: 'startingEtcd' }, { target: '#evicting' }], labels.startingEtcd),
+              ...retryState([{ guard: 'canRetry', target: 'startingEtcd' }, { target: '#evicting' }], startingEtcdLabel),
             },
             catchingUp: {
-              meta: labels.catchingUp,
+              meta: waiting('its etcd member to join the cluster as a voter', advice.etcd),
               // A new daemon may repeat the start command. Starting etcd is idempotent.
               on: { 'etcd.start': { target: 'startingEtcd', actions: withEvent('noteStart') } },
               after: {
@@ -364,7 +382,7 @@ export const containerMachine = container.createMachine({
           states: {
             follower: {
               id: 'follower',
-              meta: labels.follower,
+              meta: stable(),
               entry: sendTo('nodeWatch', { type: 'jupyter.forbidden' }),
               exit: sendTo('nodeWatch', { type: 'jupyter.allowed' }),
               on: { 'leader.gained': 'leader', 'jupyter.exposed': 'leader.hostingJupyter' },
@@ -373,9 +391,15 @@ export const containerMachine = container.createMachine({
               initial: 'promoting',
               on: { 'leader.lost': '.demoting' },
               states: {
-                promoting: { meta: labels.promoting, on: { 'jupyter.exposed': 'hostingJupyter', 'leader.lost': '#follower' } },
-                hostingJupyter: { meta: labels.hostingJupyter, on: { 'jupyter.withdrawn': 'promoting' } },
-                demoting: { meta: labels.demoting, on: { 'jupyter.withdrawn': '#follower', 'leader.gained': 'hostingJupyter' } },
+                promoting: {
+                  meta: waiting('the route to its Jupyter to open', 'Check what the Jupyter route waits for.', { name: 'leading' }),
+                  on: { 'jupyter.exposed': 'hostingJupyter', 'leader.lost': '#follower' },
+                },
+                hostingJupyter: { meta: stable({ name: 'leader, hosting Jupyter' }), on: { 'jupyter.withdrawn': 'promoting' } },
+                demoting: {
+                  meta: waiting('the gateways to close their connections to its Jupyter', 'Check what the Jupyter route waits for.'),
+                  on: { 'jupyter.withdrawn': '#follower', 'leader.gained': 'hostingJupyter' },
+                },
               },
             },
           },
@@ -396,7 +420,7 @@ export const containerMachine = container.createMachine({
       on: { 'framework.removed': { target: 'stoppingWithFramework', actions: withEvent('noteReason') } },
       states: {
         awaitingQuorum: {
-          meta: labels.condemned,
+          meta: waiting('etcd to have a quorum without it before it is killed', advice.etcd, { name: 'eviction pending', tone: 'bad' }),
           description: 'A member is killed or abandoned only while the others form a quorum.',
           entry: { type: 'notifyPhase', params: { phase: 'condemned' } },
           always: [
@@ -411,7 +435,7 @@ export const containerMachine = container.createMachine({
           after: { reconcileTaskMs: { target: 'awaitingQuorum', reenter: true, actions: 'reconcileTask' } },
         },
         killing: {
-          meta: labels.killing,
+          meta: waiting('Mesos to confirm the kill', advice.agent, { tone: 'bad' }),
           invoke: {
             id: 'killTask',
             src: 'killTask',
@@ -443,7 +467,11 @@ export const containerMachine = container.createMachine({
     },
 
     abandoned: {
-      meta: labels.abandoned,
+      meta: waiting(
+        'etcd to remove its member, or Mesos to confirm the kill',
+        'Restore the agent. If it is permanently gone, Regent replaces the container.',
+        { name: 'evicted, unreachable', tone: 'bad' },
+      ),
       description: 'Evicted but unreachable, so its etcd may still run. The slot stays occupied until etcd removes the member.',
       entry: { type: 'notifyPhase', params: { phase: 'abandoned' } },
       on: {
@@ -460,7 +488,7 @@ export const containerMachine = container.createMachine({
           after: { reconcileTaskMs: { target: 'awaitingMemberRemoval', reenter: true, actions: 'reconcileTask' } },
         },
         fencing: {
-          meta: labels.fencing,
+          meta: fencingLabel,
           description: 'A removed member cannot renew the serving lease, but its Jupyter may serve until that expires.',
           // Mesos reports the tasks of a dead agent as running until it notices the loss.
           on: { 'task.changed': { guard: withEvent('isRunning') } },
@@ -472,7 +500,7 @@ export const containerMachine = container.createMachine({
     },
 
     stoppingWithFramework: {
-      meta: labels.ending,
+      meta: waiting('its executor to stop the task', advice.retries, { tone: 'bad' }),
       description:
         'Mesos removed the framework. A running task is reported as unknown until its executor shuts down, so updates are ignored.',
       entry: { type: 'notifyPhase', params: { phase: 'ending' } },
@@ -480,7 +508,11 @@ export const containerMachine = container.createMachine({
     },
 
     unreachable: {
-      meta: labels.outOfReach,
+      meta: waiting(
+        'Mesos to reach its agent again, or etcd to remove its member',
+        'Restore the agent. If it is permanently gone, Regent replaces the container.',
+        { tone: 'bad' },
+      ),
       description: 'Its state is unknown to Mesos. It stays a member while its etcd responds; otherwise etcd removes it first.',
       entry: [
         // Jupyter may be started here from now on, and a later provisioning must not stop it.
@@ -512,7 +544,7 @@ export const containerMachine = container.createMachine({
           after: { reconcileTaskMs: { target: 'awaitingMemberRemoval', reenter: true, actions: 'reconcileTask' } },
         },
         fencing: {
-          meta: labels.fencing,
+          meta: fencingLabel,
           description: 'Waits out its serving lease. Without a member it is evicted even if its agent returns.',
           on: { 'task.changed': { guard: withEvent('isRunning') }, condemn: {} },
           after: { leaseExpiryMs: 'fenced' },
@@ -534,7 +566,7 @@ export const containerMachine = container.createMachine({
     },
 
     replacing: {
-      meta: labels.replacing,
+      meta: replacingLabel,
       description: 'Cleans up the SSH connection, endpoint and intent, then requests an offer.',
       invoke: {
         id: 'cleanUp',
@@ -552,9 +584,9 @@ export const containerMachine = container.createMachine({
       },
       after: { cleanUpMs: { target: 'retryingCleanup', actions: reportTaskTimeout('container.cleanup_failed') } },
     },
-    retryingCleanup: retryState('replacing', labels.replacing),
+    retryingCleanup: retryState('replacing', replacingLabel),
     backingOff: {
-      meta: labels.holdingBack,
+      meta: waiting('the backoff after repeated launch failures', 'Check its agent with `./regent logs`.', { tone: 'bad' }),
       description: 'Backs off after repeated launch failures.',
       entry: {
         type: 'report',

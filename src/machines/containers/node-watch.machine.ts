@@ -10,7 +10,7 @@ import type { ContainerToNodeWatch, NodeWatchToContainer } from '../shared/event
 import { limits } from '../shared/limits.ts';
 import { withEvent } from '../shared/params.ts';
 import { callbackSlot, promiseSlot, reasonOf } from '../shared/slots.ts';
-import { nodeWatchLabels as labels, type StateMeta } from '../shared/labels.ts';
+import { advice, stable, waiting, type StateMeta } from '../shared/labels.ts';
 
 export interface NodeWatchInput {
   readonly node: ReachableNode;
@@ -64,7 +64,7 @@ export const nodeWatchMachine = setup({
       initial: 'following',
       states: {
         following: {
-          meta: labels.following,
+          meta: stable({ name: 'following reports' }),
           invoke: {
             id: 'followReports',
             src: 'followReports',
@@ -78,11 +78,11 @@ export const nodeWatchMachine = setup({
             'connection.lost': 'reconnecting',
           },
         },
-        reconnecting: retryState('following', labels.followingAgain),
+        reconnecting: retryState('following', waiting('a connection to the supervisor in the container', advice.container)),
       },
     },
     healthCheck: {
-      meta: labels.caring,
+      meta: stable(),
       initial: 'awaitingNextCheck',
       on: {
         // Changing state cancels a health check that began with the old `mayServe`.
@@ -128,11 +128,11 @@ export const nodeWatchMachine = setup({
       initial: 'sufficient',
       states: {
         sufficient: {
-          meta: labels.enough,
+          meta: stable({ name: 'enough CPU' }),
           on: { tended: { guard: withEvent('isStarved'), target: 'starved', actions: { type: 'notifyCpuWait', params: waitOf } } },
         },
         starved: {
-          meta: labels.short,
+          meta: waiting('the agent to give the container more CPU', "Reduce the agent's load, or raise `--cpus`.", { name: 'CPU-starved' }),
           on: {
             tended: [
               { guard: withEvent('hasRecovered'), target: 'sufficient', actions: { type: 'notifyCpuWait', params: { waitMsPerS: null } } },

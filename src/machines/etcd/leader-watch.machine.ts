@@ -17,7 +17,7 @@ import { required, withEvent } from '../shared/params.ts';
 import { promiseSlot } from '../shared/slots.ts';
 import type { ReachableNode } from '../../domain/mesos/observations.ts';
 import type { ClusterToWatch, WatchToCluster } from '../shared/events.ts';
-import { leaderWatchLabels as labels, type StateMeta } from '../shared/labels.ts';
+import { advice, stable, waiting, type StateMeta } from '../shared/labels.ts';
 
 interface LeaderWatchContext {
   endpoints: readonly ReachableNode[];
@@ -231,13 +231,13 @@ export const leaderWatchMachine = machineSetup.createMachine({
   initial: 'awaitingMembers',
   states: {
     awaitingMembers: {
-      meta: labels.unknown,
+      meta: stable({ tone: 'idle' }),
       description: 'No etcd member is known yet.',
       on: { 'members.changed': { target: 'electing', actions: 'noteMembers' } },
     },
     electing: {
       id: 'electing',
-      meta: labels.electing,
+      meta: waiting('a majority of the etcd members to agree on a leader', advice.etcd, { name: 'looking for a leader' }),
       ...polling('electing', 1),
       after: {
         unresponsiveLeaderMs: [
@@ -246,10 +246,10 @@ export const leaderWatchMachine = machineSetup.createMachine({
         ],
       },
     },
-    settled: { id: 'settled', meta: labels.settled, ...polling('settled', limits.unchangedPolls) },
+    settled: { id: 'settled', meta: stable({ name: 'a leader is known' }), ...polling('settled', limits.unchangedPolls) },
     callingElection: {
       id: 'callingElection',
-      meta: labels.callingElection,
+      meta: waiting('another member of etcd to call an election', advice.etcd),
       description: 'The leader has died. A follower is asked to start an election without waiting for its timeout.',
       invoke: {
         id: 'callElection',

@@ -19,9 +19,11 @@ import { limits } from '../shared/limits.ts';
 import { required, withEvent, type EventOf } from '../shared/params.ts';
 import { reported } from '../shared/report.ts';
 import { promiseSlot, reasonOf } from '../shared/slots.ts';
-import { membershipLabels as labels, type StateMeta } from '../shared/labels.ts';
+import { advice, stable, waiting, type StateMeta } from '../shared/labels.ts';
 import type { ReachableNode } from '../../domain/mesos/observations.ts';
 import type { ClusterToMembership, MembershipToCluster } from '../shared/events.ts';
+
+const initialMembersLabel = waiting('all initial members to be provisioned', 'Check the missing container.');
 
 export interface MembershipInput {
   readonly size: number;
@@ -156,7 +158,7 @@ export const membershipMachine = setup({
       initial: 'awaitingInitialMembers',
       states: {
         awaitingInitialMembers: {
-          meta: labels.waitingForAll,
+          meta: initialMembersLabel,
           always: [
             { guard: 'hasHealthyQuorum', target: '#membership.listingMembers', actions: assign({ formed: true }) },
             { guard: 'canForm', target: 'bootstrapping' },
@@ -174,12 +176,12 @@ export const membershipMachine = setup({
           },
         },
         retryingBootstrap: {
-          meta: labels.waitingForAll,
+          meta: initialMembersLabel,
           description: 'Limits the relaunch rate if initial members keep dying.',
           after: { bootstrapRetryMs: 'awaitingInitialMembers' },
         },
         bootstrapping: {
-          meta: labels.bootstrapping,
+          meta: waiting('the initial members to elect a leader', advice.etcd),
           entry: [
             assign({ initialMembers: ({ context }) => context.wanted }),
             { type: 'report', params: ({ context }) => createEvent('etcd.bootstrapping', { size: context.wanted.length }) },
@@ -218,7 +220,7 @@ export const membershipMachine = setup({
     },
 
     listingMembers: {
-      meta: labels.listing,
+      meta: waiting("etcd's member list", advice.etcd),
       invoke: {
         id: 'listMembers',
         src: 'listMembers',
@@ -261,7 +263,7 @@ export const membershipMachine = setup({
     },
 
     removingMember: {
-      meta: labels.removing,
+      meta: waiting('etcd to remove a member', advice.etcd),
       entry: ['reportMembershipStep', { type: 'notify', params: { type: 'membership.changing' } }],
       invoke: {
         id: 'removeMember',
@@ -273,7 +275,7 @@ export const membershipMachine = setup({
       after: { membershipCallMs: 'listingMembers' },
     },
     addingLearner: {
-      meta: labels.adding,
+      meta: waiting('etcd to add a member', advice.etcd),
       entry: ['reportMembershipStep', { type: 'notify', params: { type: 'membership.changing' } }],
       invoke: {
         id: 'addLearner',
@@ -285,19 +287,19 @@ export const membershipMachine = setup({
       after: { membershipCallMs: 'listingMembers' },
     },
     startingMember: {
-      meta: labels.starting,
+      meta: waiting('etcd to be started in the container that was added', advice.container),
       entry: ['reportMembershipStep', 'requestMemberStart'],
       on: relistOnChange,
       after: { startEtcdMs: 'listingMembers' },
     },
     replacingContainer: {
-      meta: labels.replacing,
+      meta: waiting('Mesos to kill the container whose member was removed', advice.retries),
       entry: ['reportMembershipStep', 'requestReplacement'],
       on: relistOnChange,
       after: { membershipCallMs: 'listingMembers' },
     },
     promotingLearner: {
-      meta: labels.promoting,
+      meta: waiting('etcd to promote a learner', advice.etcd),
       entry: 'reportMembershipStep',
       invoke: {
         id: 'promoteMember',
@@ -310,7 +312,7 @@ export const membershipMachine = setup({
     },
 
     deferringChange: {
-      meta: labels.waiting,
+      meta: waiting('etcd to be ready for the next membership change', advice.etcd),
       description: 'etcd or a container is not ready for the next step. This is normal.',
       entry: [{ type: 'notify', params: { type: 'membership.changing' } }, 'reportMembershipStep'],
       on: relistOnChange,
@@ -318,14 +320,14 @@ export const membershipMachine = setup({
     },
 
     awaitingContainer: {
-      meta: labels.incomplete,
+      meta: waiting('another container to be provisioned', 'Check the missing container.'),
       description: 'All running containers are voters, but some containers are missing.',
       entry: { type: 'notify', params: { type: 'membership.changing' } },
       on: relistOnChange,
     },
 
     complete: {
-      meta: labels.whole,
+      meta: stable(),
       entry: [{ type: 'notify', params: ({ context }) => ({ type: 'membership.whole', voters: context.listed.length }) }, 'clearReported'],
       on: relistOnChange,
       after: { membersAuditMs: 'listingMembers' },

@@ -13,7 +13,9 @@ import { limits } from '../shared/limits.ts';
 import { required, withEvent } from '../shared/params.ts';
 import { reported, reportError, reportTimeout, timedOut } from '../shared/report.ts';
 import { promiseSlot, reasonOf } from '../shared/slots.ts';
-import { snapshotsLabels as labels, type StateMeta } from '../shared/labels.ts';
+import { advice, stable, waiting, type StateMeta } from '../shared/labels.ts';
+
+const listingLabel = waiting('a container to list the snapshots in the shared storage', advice.storage);
 
 interface SnapshotsContext {
   nodes: readonly ReachableNode[];
@@ -100,13 +102,13 @@ export const snapshotsMachine = setup({
   },
   states: {
     awaitingContainers: {
-      meta: labels.unknown,
+      meta: stable({ tone: 'idle' }),
       description: 'A new etcd cluster also lists the snapshots of its predecessor.',
       always: { guard: 'hasNodes', target: 'listing' },
     },
     listing: {
       tags: 'busy',
-      meta: labels.listing,
+      meta: listingLabel,
       entry: assign({ listedFor: ({ context }) => (leaderNode(context) === undefined ? '' : context.clusterId) }),
       invoke: {
         id: 'listSnapshots',
@@ -124,22 +126,22 @@ export const snapshotsMachine = setup({
       },
       after: { snapshotMs: 'retryingList' },
     },
-    retryingList: { ...retryState('awaitingContainers', labels.listing, 'snapshotRetryMs'), always: startQueued },
+    retryingList: { ...retryState('awaitingContainers', listingLabel, 'snapshotRetryMs'), always: startQueued },
     upToDate: {
-      meta: labels.resting,
+      meta: stable(),
       entry: 'clearFileToRestore',
       always: [startQueued, { guard: 'isListOutdated', target: 'awaitingContainers' }],
       after: { snapshotDue: [{ guard: 'hasNodes', target: 'due' }, { target: 'awaitingContainers' }] },
     },
     due: {
-      meta: labels.resting,
+      meta: stable(),
       description: 'Each initial member starts from the newest snapshot, so a new one would put a late member into another etcd cluster.',
       always: [startQueued, { guard: 'isListOutdated', target: 'awaitingContainers' }, { guard: not('isSeeding'), target: 'saving' }],
       after: { snapshotEveryMs: 'saving' },
     },
     saving: {
       tags: 'busy',
-      meta: labels.taking,
+      meta: waiting('etcd to write a snapshot into the shared storage', advice.storage),
       invoke: {
         id: 'saveSnapshot',
         src: 'saveSnapshot',
@@ -162,7 +164,7 @@ export const snapshotsMachine = setup({
       after: { snapshotMs: { target: 'retryingSave', actions: reportTimeout('snapshot.failed') } },
     },
     retryingSave: {
-      meta: labels.failed,
+      meta: waiting('the next snapshot attempt', advice.storage, { tone: 'bad' }),
       description: 'A restore requires a snapshot of the current data.',
       entry: ['clearFileToRestore', 'noteFailure'],
       always: startQueued,
@@ -170,7 +172,7 @@ export const snapshotsMachine = setup({
     },
     restoring: {
       tags: 'busy',
-      meta: labels.restoring,
+      meta: waiting('the snapshot to be restored', advice.etcd),
       invoke: {
         id: 'restoreSnapshot',
         src: 'restoreSnapshot',

@@ -6,7 +6,7 @@ import { not } from 'xstate';
 import { createEvent } from '../../domain/events/catalog.ts';
 import { limits } from '../shared/limits.ts';
 import { reportError, reportTimeout } from '../shared/report.ts';
-import { failoverLabels as labels } from '../shared/labels.ts';
+import { waiting } from '../shared/labels.ts';
 import { failover, jupyterHostOf, type FailoverContext } from './setup.ts';
 
 const cancel = {
@@ -18,7 +18,7 @@ const cancel = {
 } as const;
 
 export const drainingRequests = failover.createStateConfig({
-  meta: labels.lettingGo,
+  meta: waiting('every gateway to disconnect from the old container, or its lease to expire', 'Check `./regent logs gateway`.'),
   description: 'The gateways hold new requests and finish those in flight.',
   always: { guard: not('hasOldJupyter'), target: 'closingRoute' },
   invoke: {

@@ -15,7 +15,10 @@ import { limits } from '../shared/limits.ts';
 import { withEvent } from '../shared/params.ts';
 import { reportError, reportTimeout, timedOut } from '../shared/report.ts';
 import { reasonOf } from '../shared/slots.ts';
-import { failoverLabels as labels } from '../shared/labels.ts';
+import { advice, stable, waiting } from '../shared/labels.ts';
+
+const closingLabel = waiting('the infra etcd to store the closed route', advice.infraEtcd);
+const startLabel = waiting('Jupyter to start on the leader', advice.container);
 
 export const failoverMachine = failover.createMachine({
   id: 'failover',
@@ -35,7 +38,7 @@ export const failoverMachine = failover.createMachine({
 
     serving: {
       tags: 'routeOpen',
-      meta: labels.open,
+      meta: stable(),
       entry: ['notifyRouteOpen', 'resetFailures'],
       initial: 'probingJupyter',
       states: {
@@ -67,7 +70,7 @@ export const failoverMachine = failover.createMachine({
           after: { jupyterProbeEveryMs: 'probingJupyter' },
         },
         unresponsive: {
-          meta: labels.silent,
+          meta: waiting('Jupyter to respond', advice.container, { tone: 'bad' }),
           description: 'Jupyter may only be busy, so it is probed again before it is restarted.',
           entry: 'notifyUnresponsive',
           after: { jupyterProbeEveryMs: 'probingJupyter' },
@@ -90,7 +93,7 @@ export const failoverMachine = failover.createMachine({
 
     closingRoute: {
       tags: 'writingRoute',
-      meta: labels.closing,
+      meta: closingLabel,
       invoke: {
         id: 'closeRoute',
         src: 'closeRoute',
@@ -112,7 +115,7 @@ export const failoverMachine = failover.createMachine({
 
     rereadingRoute: {
       tags: 'writingRoute',
-      meta: labels.closing,
+      meta: closingLabel,
       description: 'A failed write may have been applied, so the route is read before the next write.',
       initial: 'retryingRead',
       states: {
@@ -141,7 +144,7 @@ export const failoverMachine = failover.createMachine({
 
     startingJupyter: {
       tags: 'startingJupyter',
-      meta: labels.starting,
+      meta: startLabel,
       entry: ['countAttempt', assign({ jupyterHost: ({ context }) => context.leader })],
       invoke: {
         id: 'startJupyter',
@@ -162,7 +165,7 @@ export const failoverMachine = failover.createMachine({
     },
     diagnosingFailure: {
       tags: 'startingJupyter',
-      meta: labels.starting,
+      meta: startLabel,
       description: "Reads Jupyter's log and checks the storage to find the cause.",
       invoke: {
         id: 'diagnoseJupyter',
@@ -186,7 +189,7 @@ export const failoverMachine = failover.createMachine({
       },
     },
     retryingStart: {
-      ...retryState([{ guard: 'canRetry', target: 'startingJupyter' }, { target: 'failingToStart' }], labels.starting),
+      ...retryState([{ guard: 'canRetry', target: 'startingJupyter' }, { target: 'failingToStart' }], startLabel),
       tags: 'startingJupyter',
       on: onLeaderChange('fencingOldJupyter'),
     },
@@ -206,7 +209,7 @@ export const failoverMachine = failover.createMachine({
           ],
         },
         transferringLeadership: {
-          meta: labels.handingOver,
+          meta: waiting('a leadership transfer, because Jupyter does not start on the leader', advice.etcd),
           description: 'Transfers the leadership to try Jupyter in another container.',
           entry: { type: 'reportJupyterFailing', params: { code: 'jupyter.relocating' } },
           invoke: {
@@ -219,18 +222,22 @@ export const failoverMachine = failover.createMachine({
           after: { transferLeadershipMs: { target: 'awaitingNewLeader', actions: reportTimeout('leader.transfer_failed') } },
         },
         awaitingNewLeader: {
-          meta: labels.failingHere,
+          meta: waiting('a new leader or the next retry', advice.container, { tone: 'bad' }),
           description: 'Retries in the same container until another one leads.',
           after: { jupyterBackoff: '#failover.startingJupyter' },
         },
         failingEverywhere: {
-          meta: labels.failingEverywhere,
+          meta: waiting(
+            'the next retry, because Jupyter failed to start in several containers',
+            "Check Jupyter's error and settings, the image and the containers' memory.",
+            { tone: 'bad' },
+          ),
           description: 'Jupyter failed in several containers, so none is replaced. Retries with backoff.',
           entry: { type: 'reportJupyterFailing', params: { code: 'jupyter.failing' } },
           after: { jupyterBackoff: '#failover.startingJupyter' },
         },
         awaitingStorage: {
-          meta: labels.failingForStorage,
+          meta: waiting('the shared storage to be usable by the user regent', advice.storage, { tone: 'bad' }),
           description: 'The notebook user cannot use the shared storage, which affects all containers.',
           entry: { type: 'report', params: ({ context }) => createEvent('jupyter.storage_unusable', { reason: context.failure.reason }) },
           after: { jupyterBackoff: '#failover.startingJupyter' },
@@ -240,7 +247,7 @@ export const failoverMachine = failover.createMachine({
 
     openingRoute: {
       tags: 'writingRoute',
-      meta: labels.opening,
+      meta: waiting('the infra etcd to store the new route', advice.infraEtcd),
       invoke: {
         id: 'openRoute',
         src: 'openRoute',

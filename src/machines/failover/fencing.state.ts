@@ -4,15 +4,20 @@ import { retryState } from '../shared/delays.ts';
 import { grantLease, leaseExpiry } from './serving-lease.region.ts';
 import { failover } from './setup.ts';
 import { reportError, reportTimeout } from '../shared/report.ts';
-import { failoverLabels as labels } from '../shared/labels.ts';
+import { advice, stable, waiting } from '../shared/labels.ts';
 import { stopJupyter } from './stop-jupyter.region.ts';
+
+const gatewaysLabel = waiting(
+  'every gateway to disconnect from the old container, or its lease to expire',
+  'Check `./regent logs gateway`.',
+);
 
 /** Waits until every gateway has confirmed the closed route. */
 const gateways = failover.createStateConfig({
   initial: 'awaitingConfirmation',
   states: {
     awaitingConfirmation: {
-      meta: labels.lettingGo,
+      meta: gatewaysLabel,
       invoke: {
         id: 'awaitGateways',
         src: 'awaitGateways',
@@ -22,13 +27,13 @@ const gateways = failover.createStateConfig({
       },
       after: { awaitGatewaysMs: { target: 'retryingConfirmation', actions: reportTimeout('route.gateway_pending') } },
     },
-    retryingConfirmation: retryState('awaitingConfirmation', labels.lettingGo),
-    disconnected: { meta: labels.followed },
+    retryingConfirmation: retryState('awaitingConfirmation', gatewaysLabel),
+    disconnected: { meta: stable({ name: 'gateways disconnected' }) },
   },
 });
 
 export const fencingOldJupyter = failover.createStateConfig({
-  meta: labels.ending,
+  meta: waiting('the old Jupyter to stop', advice.container),
   description:
     'A new Jupyter starts only after the gateways have disconnected, the old Jupyter has stopped, and etcd has stored the serving ' +
     'lease.',

@@ -3,7 +3,9 @@ import { and, assign, not, stateIn } from 'xstate';
 import { retryState } from '../shared/delays.ts';
 import { failover, leaderOf, nextHolderOf, onLeaderChange } from './setup.ts';
 import { reportError, reportTimeout } from '../shared/report.ts';
-import { failoverLabels as labels } from '../shared/labels.ts';
+import { advice, stable, waiting } from '../shared/labels.ts';
+
+const grantLabel = waiting('etcd to store the serving lease', advice.etcd);
 
 export const grantLease = failover.createStateConfig({
   initial: 'withheld',
@@ -17,9 +19,12 @@ export const grantLease = failover.createStateConfig({
       ],
       after: { gracefulStopMs: 'awaitingLeader' },
     },
-    awaitingLeader: { meta: labels.closed, always: { guard: 'hasLeader', target: 'granting' } },
+    awaitingLeader: {
+      meta: waiting('etcd in the containers to have a leader', advice.etcd),
+      always: { guard: 'hasLeader', target: 'granting' },
+    },
     granting: {
-      meta: labels.giving,
+      meta: grantLabel,
       description: 'Containers read the serving lease from etcd, so it is written first.',
       entry: assign({ holder: ({ context }) => nextHolderOf(context) }),
       invoke: {
@@ -32,9 +37,9 @@ export const grantLease = failover.createStateConfig({
       on: onLeaderChange('withheld'),
       after: { grantLeaseMs: { target: 'retryingGrant', actions: reportTimeout('jupyter.lease_failed') } },
     },
-    retryingGrant: retryState('awaitingLeader', labels.giving),
+    retryingGrant: retryState('awaitingLeader', grantLabel),
     granted: {
-      meta: labels.given,
+      meta: stable({ name: 'serving lease granted' }),
       always: [
         { guard: 'hasOtherNextHolder', target: 'withheld' },
         { guard: and([not('hasLeader'), not('hasOldJupyter')]), target: 'awaitingLeader' },
@@ -47,9 +52,12 @@ export const leaseExpiry = failover.createStateConfig({
   description: 'If the old Jupyter does not confirm that it stopped, the expiry of its serving lease guarantees it.',
   initial: 'valid',
   states: {
-    valid: { meta: labels.standing, always: { guard: stateIn({ fencingOldJupyter: { newLease: 'granted' } }), target: 'expiring' } },
+    valid: {
+      meta: stable({ name: 'old lease valid' }),
+      always: { guard: stateIn({ fencingOldJupyter: { newLease: 'granted' } }), target: 'expiring' },
+    },
     expiring: {
-      meta: labels.running,
+      meta: waiting('the old serving lease to expire, or its Jupyter to stop', advice.retries, { name: 'old lease expiring' }),
       description: 'The old serving lease can no longer be renewed, and is never granted again to a Jupyter that may still run.',
       invoke: {
         id: 'awaitEarlyFence',
@@ -68,6 +76,6 @@ export const leaseExpiry = failover.createStateConfig({
         ],
       },
     },
-    expired: { meta: labels.over },
+    expired: { meta: stable({ name: 'old lease expired' }) },
   },
 });

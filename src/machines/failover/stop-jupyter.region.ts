@@ -4,19 +4,21 @@ import { retryState } from '../shared/delays.ts';
 import { failover, jupyterHostOf } from './setup.ts';
 import { timedOut } from '../shared/report.ts';
 import { reasonOf } from '../shared/slots.ts';
-import { failoverLabels as labels } from '../shared/labels.ts';
+import { advice, stable, waiting } from '../shared/labels.ts';
+
+const stopLabel = waiting('the old Jupyter to stop', advice.container);
 
 export const stopJupyter = failover.createStateConfig({
   initial: 'stopped',
   states: {
-    stopped: { meta: labels.ended, always: { guard: 'hasOldJupyter', target: 'running' } },
+    stopped: { meta: stable({ name: 'Jupyter stopped' }), always: { guard: 'hasOldJupyter', target: 'running' } },
     running: {
       description: 'Asks the container to stop Jupyter. An unreachable one stops it when its serving lease expires.',
       always: { guard: not('hasOldJupyter'), target: 'stopped' },
       initial: 'stopping',
       states: {
         stopping: {
-          meta: labels.ending,
+          meta: stopLabel,
           invoke: {
             id: 'stopJupyter',
             src: 'stopJupyter',
@@ -32,7 +34,7 @@ export const stopJupyter = failover.createStateConfig({
           after: { stopJupyterMs: { target: 'probing', actions: { type: 'reportStopFailure', params: timedOut } } },
         },
         probing: {
-          meta: labels.ending,
+          meta: stopLabel,
           description: 'Checks before fencing whether Jupyter has stopped, still runs, or is unreachable.',
           invoke: {
             id: 'probeOldJupyter',
@@ -55,14 +57,14 @@ export const stopJupyter = failover.createStateConfig({
             ],
           },
         },
-        retryingStop: retryState('stopping', labels.ending, 'stopRetryMs'),
+        retryingStop: retryState('stopping', stopLabel, 'stopRetryMs'),
         awaitingMesos: {
-          meta: labels.ending,
+          meta: stopLabel,
           description: "Mesos reports a container's exit up to a second late.",
           after: { awaitMesosMs: 'stopping' },
         },
         evictingContainer: {
-          meta: labels.fencing,
+          meta: waiting('Mesos to kill the old container, whose Jupyter could not be stopped', advice.agent, { tone: 'bad' }),
           description: 'Mesos kills the container once the quorum allows it. container.gone confirms this.',
           entry: 'evictJupyterHost',
           after: { killMs: 'stopping' },

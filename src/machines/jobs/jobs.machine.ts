@@ -12,7 +12,7 @@ import type { JobRequest } from '../../domain/jobs/requests.ts';
 import type { KernelHost, Roster } from '../../domain/jupyter/kernel-lease.ts';
 import { delaysOf } from '../shared/delays.ts';
 import type { ClusterToJobs } from '../shared/events.ts';
-import { jobsLabels as labels, type StateMeta } from '../shared/labels.ts';
+import { advice, stable, waiting, type StateMeta } from '../shared/labels.ts';
 import { limits } from '../shared/limits.ts';
 import { required, withEvent } from '../shared/params.ts';
 import { reported, timedOut } from '../shared/report.ts';
@@ -100,11 +100,11 @@ export const jobsMachine = setup({
   },
   states: {
     awaitingContainer: {
-      meta: labels.noContainer,
+      meta: stable({ tone: 'idle' }),
       on: { 'roster.changed': { guard: withEvent('hasUsableHost'), target: 'loadingLedger', actions: withEvent('noteRoster') } },
     },
     loadingLedger: {
-      meta: labels.loading,
+      meta: waiting("a container to read the jobs' ledger", advice.storage),
       invoke: {
         id: 'loadLedger',
         src: 'loadLedger',
@@ -115,7 +115,7 @@ export const jobsMachine = setup({
       after,
     },
     pollingRuns: {
-      meta: labels.observing,
+      meta: waiting('the containers to report their runs and free memory', advice.container),
       invoke: { id: 'observe', src: 'observe', input: viewOf, onDone: { target: 'deciding', actions: withEvent('decide') }, onError },
       after,
     },
@@ -126,7 +126,7 @@ export const jobsMachine = setup({
       ],
     },
     committing: {
-      meta: labels.recording,
+      meta: waiting("the share to store a change to the jobs' ledger", advice.storage),
       description: 'The intent is durable before any run starts.',
       invoke: {
         id: 'commit',
@@ -138,7 +138,7 @@ export const jobsMachine = setup({
       after,
     },
     startingRuns: {
-      meta: labels.starting,
+      meta: waiting('the containers to accept their runs', advice.container),
       description: 'If a start fails, the claim on the share decides whether the run began.',
       invoke: {
         id: 'startRuns',
@@ -150,13 +150,13 @@ export const jobsMachine = setup({
       after: { jobStepMs: 'awaitingWork' },
     },
     awaitingWork: {
-      meta: labels.waiting,
+      meta: stable(),
       always: { guard: 'hasRequests', target: 'pollingRuns' },
       invoke: { id: 'awaitWork', src: 'awaitWork', input: viewOf, onDone: 'pollingRuns', onError },
       on: { 'roster.changed': { guard: 'hasActiveRuns', target: 'pollingRuns', actions: withEvent('noteRoster') } },
     },
     retryingLoad: {
-      meta: labels.failed,
+      meta: waiting("the next attempt to read the jobs' ledger", advice.storage, { tone: 'bad' }),
       on: { 'roster.changed': { guard: withEvent('hasUsableHost'), target: 'loadingLedger', actions: withEvent('noteRoster') } },
       after: { backoff: 'loadingLedger' },
     },

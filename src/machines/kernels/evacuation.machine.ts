@@ -18,7 +18,7 @@ import type { EvacuationToCluster } from '../shared/events.ts';
 import { limits } from '../shared/limits.ts';
 import { reported, reportTaskError, reportTaskTimeout } from '../shared/report.ts';
 import { promiseSlot } from '../shared/slots.ts';
-import { evacuationLabels as labels, type StateMeta } from '../shared/labels.ts';
+import { advice, waiting, type StateMeta } from '../shared/labels.ts';
 
 export interface EvacuationInput extends ReachableNode {
   readonly timeoutMs: number;
@@ -96,7 +96,7 @@ export const evacuationMachine = setup({
   initial: 'awaitingKernels',
   states: {
     awaitingKernels: {
-      meta: labels.waiting,
+      meta: waiting('the running cells to finish', advice.shortenWait),
       description: 'A kernel is briefly idle between two queued cells, so several polls must agree.',
       after: { kernelWait: { target: 'savingVariables', actions: 'reportInterrupted' } },
       initial: 'polling',
@@ -122,7 +122,7 @@ export const evacuationMachine = setup({
     },
     savingVariables: {
       tags: 'saving',
-      meta: labels.saving,
+      meta: waiting('the kernels to save their variables', advice.storage),
       description: 'A failure is reported, but does not keep the container.',
       invoke: {
         id: 'saveKernels',

@@ -11,7 +11,9 @@ import type { ClusterToRoster } from '../shared/events.ts';
 import { required, withEvent } from '../shared/params.ts';
 import { reported, timedOut } from '../shared/report.ts';
 import { promiseSlot, reasonOf } from '../shared/slots.ts';
-import { rosterLabels as labels, type StateMeta } from '../shared/labels.ts';
+import { advice, stable, waiting, type StateMeta } from '../shared/labels.ts';
+
+const sendingLabel = waiting('Jupyter to accept the list of containers', advice.container);
 
 interface RosterContext {
   readonly roster: Roster | null;
@@ -49,10 +51,10 @@ export const rosterMachine = setup({
     'route.changed': { target: '.deciding', actions: withEvent('noteRoute') },
   },
   states: {
-    awaitingJupyter: { meta: labels.idle },
+    awaitingJupyter: { meta: stable({ tone: 'idle' }) },
     deciding: { always: [{ guard: 'hasServer', target: 'sending' }, { target: 'awaitingJupyter' }] },
     sending: {
-      meta: labels.sending,
+      meta: sendingLabel,
       invoke: {
         id: 'sendRoster',
         src: 'sendRoster',
@@ -65,7 +67,7 @@ export const rosterMachine = setup({
       },
       after: { rosterMs: { target: 'retryingSend', actions: { type: 'reportRosterFailure', params: { reason: timedOut } } } },
     },
-    retryingSend: retryState('sending', labels.sending),
-    upToDate: { meta: labels.current },
+    retryingSend: retryState('sending', sendingLabel),
+    upToDate: { meta: stable() },
   },
 });

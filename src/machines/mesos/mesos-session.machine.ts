@@ -8,7 +8,7 @@ import { delaysOf } from '../shared/delays.ts';
 import { limits } from '../shared/limits.ts';
 import { withEvent } from '../shared/params.ts';
 import { callbackSlot } from '../shared/slots.ts';
-import { sessionLabels as labels, type StateMeta } from '../shared/labels.ts';
+import { advice, stable, waiting, type StateMeta } from '../shared/labels.ts';
 import { isFrameworkGone, type SubscriptionCommand, type SubscriptionEvent } from '../../domain/mesos/observations.ts';
 import type { SessionToCluster } from '../shared/events.ts';
 
@@ -95,10 +95,10 @@ export const mesosSessionMachine = setup({
           initial: 'findingMaster',
           states: {
             findingMaster: {
-              meta: labels.findingMaster,
+              meta: waiting('the address of the leading Mesos master', advice.master),
               description: 'Finds the leading master through ZooKeeper or by trying each URL.',
             },
-            subscribing: { meta: labels.subscribing },
+            subscribing: { meta: waiting('the Mesos master to answer', advice.master) },
           },
           on: {
             // This event repeats for each redirect to the leading master.
@@ -117,9 +117,9 @@ export const mesosSessionMachine = setup({
           tags: 'subscribed',
           initial: 'receivingHeartbeats',
           states: {
-            receivingHeartbeats: { meta: labels.hearing, on: { 'mesos.heartbeatMissed': 'heartbeatMissed' } },
+            receivingHeartbeats: { meta: stable(), on: { 'mesos.heartbeatMissed': 'heartbeatMissed' } },
             heartbeatMissed: {
-              meta: labels.heartbeatMissed,
+              meta: waiting('an overdue heartbeat from the Mesos master', advice.master, { tone: 'bad' }),
               description: 'The master missed its heartbeat. The subscription is dropped if this persists.',
               on: { 'mesos.heardAgain': 'receivingHeartbeats' },
             },
@@ -146,18 +146,20 @@ export const mesosSessionMachine = setup({
       },
     },
     backingOff: {
-      meta: labels.backingOff,
+      meta: waiting('the next attempt to reach a Mesos master', advice.master, { tone: 'bad' }),
       id: 'backingOff',
       entry: ['countFailure', { type: 'notify', params: ({ context }) => ({ type: 'session.lost', why: context.why }) }],
       after: { backoff: 'connected' },
     },
     superseded: {
-      meta: labels.failedOver,
+      meta: waiting('nothing: another scheduler subscribed as this framework', 'Look for a second daemon of this cluster.', {
+        tone: 'bad',
+      }),
       description: 'Another scheduler subscribed with the same id. Resubscribing would make the two displace each other forever.',
       entry: { type: 'notify', params: ({ context }) => ({ type: 'session.failedOver', why: context.why }) },
     },
     frameworkRemoved: {
-      meta: labels.tornDown,
+      meta: waiting('a Mesos master to register a new framework', advice.master, { tone: 'bad' }),
       description: 'The framework was torn down or its failover timeout expired. A new id is needed.',
       entry: [{ type: 'notify', params: ({ context }) => ({ type: 'session.removed', why: context.why }) }, assign({ frameworkId: null })],
       after: { backoff: 'connected' },

@@ -4,7 +4,7 @@
  */
 import { emit, setup } from 'xstate';
 import { delaysOf } from '../shared/delays.ts';
-import { incidentsLabels as labels, type StateMeta } from '../shared/labels.ts';
+import { advice, stable, waiting, type StateMeta } from '../shared/labels.ts';
 import { withEvent } from '../shared/params.ts';
 
 interface Observation {
@@ -61,7 +61,7 @@ export const incidentsMachine = setup({
       on: { 'recorder.stop': '.stopped' },
       states: {
         standby: {
-          meta: labels.standby,
+          meta: stable({ tone: 'idle' }),
           on: {
             'cluster.observed': [
               { guard: withEvent('isHealthyTakeover'), target: 'confirmingRecovery', actions: ['openTakeover', 'noteHealth'] },
@@ -72,11 +72,11 @@ export const incidentsMachine = setup({
         },
         // The first start is not an incident.
         starting: {
-          meta: labels.starting,
+          meta: stable({ name: 'first start', tone: 'idle' }),
           on: { 'cluster.observed': { guard: withEvent('isHealthy'), target: 'healthy', actions: 'noteHealth' } },
         },
         healthy: {
-          meta: labels.healthy,
+          meta: stable({ name: 'no incident' }),
           tags: 'healthy',
           on: {
             'cluster.observed': [
@@ -87,7 +87,7 @@ export const incidentsMachine = setup({
         },
         // A pause or a teardown is not an incident.
         suspended: {
-          meta: labels.suspended,
+          meta: stable({ tone: 'idle' }),
           on: {
             'cluster.observed': [
               { guard: withEvent('isUnhealthy'), target: 'recording', actions: 'openIncident' },
@@ -96,11 +96,11 @@ export const incidentsMachine = setup({
           },
         },
         recording: {
-          meta: labels.recording,
+          meta: waiting('the cluster to become healthy', 'Check `./regent status`.'),
           on: { 'cluster.observed': { guard: withEvent('isHealthy'), target: 'confirmingRecovery', actions: 'noteHealth' } },
         },
         confirmingRecovery: {
-          meta: labels.settling,
+          meta: waiting('the cluster to stay healthy', 'No action is needed.'),
           on: {
             'cluster.observed': [
               { guard: withEvent('isUnhealthy'), target: 'recording' },
@@ -110,19 +110,19 @@ export const incidentsMachine = setup({
           after: { incidentSettleMs: { target: 'healthy', actions: 'closeIncident' } },
         },
         // The other region continues, because the recorder saves once more.
-        stopped: { meta: labels.stopped, tags: 'stopped' },
+        stopped: { meta: stable({ tone: 'idle' }), tags: 'stopped' },
       },
     },
     archive: {
       initial: 'readOnly',
       states: {
         readOnly: {
-          meta: labels.readOnly,
+          meta: stable({ tone: 'idle' }),
           tags: 'readOnly',
           on: { 'cluster.observed': { guard: withEvent('isServing'), target: 'writable', actions: 'acquireArchive' } },
         },
         writable: {
-          meta: labels.writable,
+          meta: stable(),
           on: {
             'save.failed': [
               { guard: withEvent('isRetriable'), target: 'failing', actions: [withEvent('reportFailure'), 'retrySave'] },
@@ -132,7 +132,7 @@ export const incidentsMachine = setup({
         },
         // Only the first of a series of failures is reported.
         failing: {
-          meta: labels.failing,
+          meta: waiting('the infra etcd to store the incidents', advice.infraEtcd, { name: 'cannot save' }),
           tags: 'failing',
           on: { 'save.failed': { guard: withEvent('isRetriable'), actions: 'retrySave' }, 'save.succeeded': 'writable' },
         },

@@ -7,11 +7,13 @@ import { createEvent, type RegentEvent } from '../../domain/events/catalog.ts';
 import type { Pressure } from '../../domain/monitoring/host-load.ts';
 import { delaysOf } from '../shared/delays.ts';
 import type { LoadChanged, PressureMeasured } from '../shared/events.ts';
-import { loadLabels as labels, type StateMeta } from '../shared/labels.ts';
+import { stable, waiting, type StateMeta } from '../shared/labels.ts';
 import { limits } from '../shared/limits.ts';
 import { withEvent } from '../shared/params.ts';
 import { reported, reportError } from '../shared/report.ts';
 import { callbackSlot } from '../shared/slots.ts';
+
+const normalLabel = stable({ name: 'load is normal' });
 
 export const loadMachine = setup({
   types: { events: {} as PressureMeasured, meta: {} as StateMeta },
@@ -36,11 +38,11 @@ export const loadMachine = setup({
   initial: 'normal',
   states: {
     normal: {
-      meta: labels.normal,
+      meta: normalLabel,
       on: { 'pressure.measured': { guard: withEvent('isSevere'), target: 'overloaded', actions: withEvent('warn') } },
     },
     overloaded: {
-      meta: labels.overloaded,
+      meta: waiting("the load on the daemon's host to fall", "Reduce the host's CPU or disk load.", { name: 'host overloaded' }),
       entry: [
         { type: 'stretchTimeouts', params: limits.overloadStretch },
         { type: 'notify', params: true },
@@ -59,7 +61,7 @@ export const loadMachine = setup({
       },
     },
     recovered: {
-      meta: labels.normal,
+      meta: normalLabel,
       description: 'An overload that returns soon is not reported again.',
       on: { 'pressure.measured': { guard: withEvent('isSevere'), target: 'overloaded' } },
       after: { overloadWarnAgainMs: 'normal' },

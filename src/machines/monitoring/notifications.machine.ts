@@ -13,10 +13,12 @@ import {
   type Plan,
 } from '../../domain/notifications/outbox.ts';
 import { delaysOf } from '../shared/delays.ts';
-import { notificationsLabels as labels, type StateMeta } from '../shared/labels.ts';
+import { advice, stable, waiting, type StateMeta } from '../shared/labels.ts';
 import { required, withEvent } from '../shared/params.ts';
 import { reported, timedOut, type Reported } from '../shared/report.ts';
 import { promiseSlot, reasonOf } from '../shared/slots.ts';
+
+const seeNotifyErrors = 'Check the warnings of `./regent status`.';
 
 interface NotificationsContext {
   /** As it was last read or stored. */
@@ -67,7 +69,7 @@ export const notificationsMachine = setup({
   initial: 'loading',
   states: {
     loading: {
-      meta: labels.loading,
+      meta: waiting('the infra etcd to return the outbox', advice.infraEtcd),
       invoke: {
         id: 'loadOutbox',
         src: 'loadOutbox',
@@ -77,7 +79,7 @@ export const notificationsMachine = setup({
       after,
     },
     observing: {
-      meta: labels.observing,
+      meta: stable(),
       invoke: {
         id: 'observe',
         src: 'observe',
@@ -89,13 +91,13 @@ export const notificationsMachine = setup({
     },
     planned: { always: [{ guard: 'hasChanges', target: 'saving' }, { target: 'stored' }] },
     saving: {
-      meta: labels.saving,
+      meta: waiting('the infra etcd to store the outbox', advice.infraEtcd),
       invoke: { id: 'saveOutbox', src: 'saveOutbox', input: ({ context }) => planOf(context).outbox, onDone: 'stored', onError },
       after,
     },
     stored: { entry: 'adoptPlan', always: [{ guard: 'hasDeliveries', target: 'sending' }, { target: 'idle' }] },
     sending: {
-      meta: labels.sending,
+      meta: waiting('the destinations to accept a message', seeNotifyErrors),
       invoke: {
         id: 'deliver',
         src: 'deliver',
@@ -105,9 +107,9 @@ export const notificationsMachine = setup({
       },
       after,
     },
-    idle: { meta: labels.idle, after: { notifyEveryMs: 'observing' } },
+    idle: { meta: stable({ tone: 'idle' }), after: { notifyEveryMs: 'observing' } },
     failed: {
-      meta: labels.failed,
+      meta: waiting('the outbox and the list of destinations to be usable', seeNotifyErrors, { name: 'cannot notify' }),
       description: 'The outbox is read again, because a write may have succeeded unnoticed.',
       after: { notifyEveryMs: 'loading' },
     },

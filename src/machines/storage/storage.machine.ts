@@ -5,7 +5,7 @@ import { required } from '../shared/params.ts';
 import { promiseSlot, reasonOf } from '../shared/slots.ts';
 import type { ReachableNode, StorageProbeResult } from '../../domain/mesos/observations.ts';
 import type { ClusterToStorage, StorageToCluster } from '../shared/events.ts';
-import { storageLabels as labels, type StateMeta } from '../shared/labels.ts';
+import { advice, stable, waiting, type StateMeta } from '../shared/labels.ts';
 
 interface StorageContext {
   nodes: readonly ReachableNode[];
@@ -35,9 +35,9 @@ export const storageMachine = setup({
   initial: 'awaitingContainers',
   on: { 'nodes.changed': { actions: 'noteNodes' } },
   states: {
-    awaitingContainers: { meta: labels.unknown, on: { 'nodes.changed': { target: 'probing', actions: 'noteNodes' } } },
+    awaitingContainers: { meta: stable({ tone: 'idle' }), on: { 'nodes.changed': { target: 'probing', actions: 'noteNodes' } } },
     probing: {
-      meta: labels.asking,
+      meta: waiting('a read and write probe of the shared storage', advice.storage),
       initial: 'deciding',
       states: {
         deciding: { always: [{ guard: 'hasNodes', target: 'awaitingResult' }, { target: '#storage.awaitingContainers' }] },
@@ -73,17 +73,17 @@ export const storageMachine = setup({
       },
     },
     available: {
-      meta: labels.available,
+      meta: stable(),
       entry: { type: 'notify', params: { type: 'storage.changed', available: true, why: '' } },
       after: { storageProbeEveryMs: 'probing' },
     },
     containerUnreachable: {
-      meta: labels.unseen,
+      meta: waiting('another container to probe the shared storage', advice.container),
       description: 'The probed container is unresponsive, so another one is tried.',
       after: { storageProbeRetryMs: 'probing' },
     },
     unavailable: {
-      meta: labels.unavailable,
+      meta: waiting('the shared storage to become writable', advice.storage, { tone: 'bad' }),
       description: 'Probes the same container again, so that the status does not flap.',
       after: { storageProbeRetryMs: 'probing' },
     },

@@ -78,9 +78,9 @@ for (const [file, machine] of Object.entries(machines)) {
     assert.doesNotMatch(source, /\b_parent\b/);
   });
 
-  test(`${machine.id}: every resting state has labels: its name, what it waits for, and advice for the operator`, () => {
+  test(`${machine.id}: every resting state has a label: what it waits for, and advice for the operator`, () => {
     const isLabelled = (node: AnyStateNode | undefined): boolean =>
-      node !== undefined && (typeof (node.meta as Partial<StateMeta> | undefined)?.name === 'string' || isLabelled(node.parent));
+      node !== undefined && (node.meta !== undefined || isLabelled(node.parent));
     const bare = nodesOf(machine)
       .filter((node) => node.type === 'atomic' && !(node.always ?? []).some(({ guard }) => guard === undefined))
       .filter((node) => !isLabelled(node))
@@ -88,8 +88,7 @@ for (const [file, machine] of Object.entries(machines)) {
     assert.deepEqual(bare, [], 'states without labels');
     for (const node of nodesOf(machine)) {
       const { name, waitsFor, operator } = (node.meta ?? {}) as Partial<StateMeta>;
-      if (name === undefined) continue;
-      assert.match(name, /^\S.*\S$/, node.id);
+      assert.notEqual(name?.replaceAll(' ', '').toLowerCase(), node.key.toLowerCase(), `${node.id}: the name only repeats the key`);
       assert.equal(waitsFor === undefined, operator === undefined, `${node.id}: waitsFor and operator must be given together`);
       if (waitsFor === undefined) continue;
       assert.match(waitsFor, /^[a-z]/i, node.id);

@@ -32,7 +32,10 @@ test("each wait is listed with its reason and the operator's next step, the Meso
 });
 
 test('only the innermost waiting state is listed, and nothing if no state waits', () => {
-  const inner = part({ 'failover.fencingOldJupyter': words('it to end'), 'failover.fencingOldJupyter.oldJupyter': words('Mesos to end it') });
+  const inner = part({
+    'failover.fencingOldJupyter': words('it to end'),
+    'failover.fencingOldJupyter.oldJupyter': words('Mesos to end it'),
+  });
   assert.deepEqual(waitsOf({ ...idle, children: { failover: inner } }, nameOf), [
     'the Jupyter route waits for Mesos to end it. Look at Mesos to end it.',
   ]);

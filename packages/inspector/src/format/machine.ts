@@ -17,7 +17,7 @@ export interface StateDefinition {
   /** The id of the default child of a compound state, or of the default target that a history state declares. */
   readonly initial?: string;
   readonly description?: string;
-  /** Display labels, present if the state's `meta` has the fields of `StateWords`. */
+  /** Display labels, present if the state's `meta` has the fields of `StateLabel`. */
   readonly words?: StateWords;
   readonly tags: readonly string[];
   readonly entry: readonly string[];
