@@ -7,7 +7,7 @@ import type { JupyterRoute } from '../../domain/jupyter/jupyter-route.ts';
 import { closing, jupyterPort, opening } from '../../domain/jupyter/jupyter-route.ts';
 import type { ReachableNode } from '../../domain/mesos/observations.ts';
 import { failoverMachine } from '../../machines/failover/failover.machine.ts';
-import type { FailoverContext as CoreContext } from '../../machines/failover/setup.ts';
+import type { FailoverContext as CoreContext } from '../../machines/failover/context.ts';
 import { runningTimers } from '../engine/world.ts';
 import { containersId } from './containers.machine.ts';
 import { speech, type RouteMessage, type MessageOf, type Outcome } from './messages.ts';
@@ -80,9 +80,9 @@ const isFencing = ({ value }: Pick<Core, 'value'>): boolean => JSON.stringify(va
 
 /** The start or stop of Jupyter that is in progress, if any. */
 export function actsOn(at: Core): { readonly slot: 'stopJupyter' | 'startJupyter'; readonly node: string } | null {
-  const { value, context } = at;
-  const node = value === 'startingJupyter' ? context.leader : isAt(at, 'stopping') ? context.jupyterHost : null;
-  return node === null ? null : { slot: value === 'startingJupyter' ? 'startJupyter' : 'stopJupyter', node: node.taskId };
+  const { context } = at;
+  const node = isAt(at, 'starting') ? context.leader : isAt(at, 'stopping') ? context.jupyterHost : null;
+  return node === null ? null : { slot: isAt(at, 'starting') ? 'startJupyter' : 'stopJupyter', node: node.taskId };
 }
 
 interface Action {

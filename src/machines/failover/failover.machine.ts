@@ -1,24 +1,19 @@
 /**
- * Moves Jupyter to the leader.
- *
- * It closes the route, waits for the gateways to disconnect, stops or fences the old Jupyter and grants the serving lease. It then starts
- * the new Jupyter and opens the route under the next epoch. Each step follows from the stored epoch, so another daemon can resume at any
- * point.
+ * Moves Jupyter to the etcd leader in four steps: close the route, fence the old Jupyter, start the new one, and open the route. Two
+ * Jupyter servers never run at once. Each step follows from the stored route, so another daemon can resume at any point.
  */
-import { assign } from 'xstate';
+import { and, not, stateIn } from 'xstate';
 import { createEvent } from '../../domain/events/catalog.ts';
 import { retryState } from '../shared/delays.ts';
-import { drainingRequests } from './draining.ts';
-import { fencingOldJupyter } from './fencing.state.ts';
-import { failover, initialContext, isPlannedMove, leaderOf, onLeaderChange, routedNodeOf } from './setup.ts';
+import { advice, stable, waiting } from '../shared/labels.ts';
 import { limits } from '../shared/limits.ts';
 import { withEvent } from '../shared/params.ts';
-import { reportError, reportTimeout, timedOut } from '../shared/report.ts';
-import { reasonOf } from '../shared/slots.ts';
-import { advice, stable, waiting } from '../shared/labels.ts';
-
-const closingLabel = waiting('the infra etcd to store the closed route', advice.infraEtcd);
-const startLabel = waiting('Jupyter to start on the leader', advice.container);
+import { reportError, reportTimeout } from '../shared/report.ts';
+import { initialContext, isPlannedMove, leaderOf, routedNodeOf } from './context.ts';
+import { drainingRequests } from './draining.state.ts';
+import { fencingOldJupyter } from './fencing.state.ts';
+import { failover, onLeaderChange } from './setup.ts';
+import { startingJupyter } from './starting.state.ts';
 
 export const failoverMachine = failover.createMachine({
   id: 'failover',
@@ -27,8 +22,8 @@ export const failoverMachine = failover.createMachine({
   on: {
     'leader.changed': { actions: withEvent('noteLeader') },
     'container.gone': { actions: withEvent('noteGone') },
-    'load.changed': { actions: assign({ hasLoadChanged: true }) },
-    'roster.changed': { actions: assign({ roster: ({ event }) => event.roster }) },
+    'load.changed': { actions: 'noteLoadChange' },
+    'roster.changed': { actions: withEvent('noteRoster') },
   },
   states: {
     resuming: {
@@ -39,6 +34,7 @@ export const failoverMachine = failover.createMachine({
     serving: {
       tags: 'routeOpen',
       meta: stable(),
+      description: 'The route is open, and its Jupyter is the only one that runs.',
       entry: ['notifyRouteOpen', 'resetFailures'],
       initial: 'probingJupyter',
       states: {
@@ -87,39 +83,81 @@ export const failoverMachine = failover.createMachine({
         ],
         'jupyter.died': { guard: withEvent('isRoutedJupyterDead'), target: 'closingRoute' },
         'load.changed': {},
-        'etcd.died': { actions: assign({ deadLeader: ({ event }) => event.taskId }) },
+        'etcd.died': { actions: withEvent('noteDeadLeader') },
       },
     },
 
     closingRoute: {
-      tags: 'writingRoute',
-      meta: closingLabel,
-      invoke: {
-        id: 'closeRoute',
-        src: 'closeRoute',
-        input: ({ context }) => ({ expected: context.route, drain: isPlannedMove(context) }),
-        onDone: [
-          {
-            guard: ({ event }) => 'drain' in event.output,
-            target: 'drainingRequests',
-            actions: assign({ route: ({ event }) => event.output }),
+      meta: waiting('the infra etcd to store the closed route', advice.infraEtcd),
+      description: 'Step 1. The gateways hold new requests until the route opens again.',
+      initial: 'writing',
+      states: {
+        writing: {
+          tags: 'writingRoute',
+          invoke: {
+            id: 'closeRoute',
+            src: 'closeRoute',
+            input: ({ context }) => ({ expected: context.route, drain: isPlannedMove(context) }),
+            onDone: [
+              { guard: ({ event }) => 'drain' in event.output, target: 'drainingRequests', actions: withEvent('noteRoute') },
+              { target: 'closed', actions: withEvent('noteRoute') },
+            ],
+            onError: { target: '#failover.rereadingRoute', actions: reportError('route.close_failed') },
           },
-          { target: 'fencingOldJupyter', actions: assign({ route: ({ event }) => event.output }) },
-        ],
-        onError: { target: 'rereadingRoute', actions: reportError('route.close_failed') },
+          after: { storeMs: { target: '#failover.rereadingRoute', actions: reportTimeout('route.close_failed') } },
+        },
+        drainingRequests,
+        closed: { type: 'final' },
       },
-      after: { storeMs: { target: 'rereadingRoute', actions: reportTimeout('route.close_failed') } },
+      onDone: 'fencingOldJupyter',
     },
 
-    drainingRequests,
+    fencingOldJupyter: {
+      ...fencingOldJupyter,
+      always: {
+        guard: and([
+          not('hasOldJupyter'),
+          not('mayHaveUnknownHolder'),
+          'hasServingLease',
+          stateIn({ fencingOldJupyter: { gateways: 'disconnected', newLease: 'granted' } }),
+        ]),
+        target: 'startingJupyter',
+      },
+    },
+
+    startingJupyter: { ...startingJupyter, on: onLeaderChange('fencingOldJupyter'), onDone: 'openingRoute' },
+
+    openingRoute: {
+      tags: 'writingRoute',
+      meta: waiting('the infra etcd to store the new route', advice.infraEtcd),
+      description: "Step 4. The leader's Jupyter has answered. A leader change waits until the outcome of this write is known.",
+      invoke: {
+        id: 'openRoute',
+        src: 'openRoute',
+        input: ({ context }) => ({ expected: context.route, target: leaderOf(context) }),
+        onDone: {
+          target: 'confirmingLeader',
+          actions: [
+            withEvent('noteRoute'),
+            {
+              type: 'report',
+              params: ({ event }) => createEvent('route.opened', { taskId: event.output.container, epoch: event.output.epoch }),
+            },
+          ],
+        },
+        onError: { target: 'rereadingRoute', actions: reportError('route.open_failed') },
+      },
+      after: { storeMs: { target: 'rereadingRoute', actions: reportTimeout('route.open_failed') } },
+    },
+    confirmingLeader: { always: [{ guard: 'isLeaderRouted', target: 'serving' }, { target: 'closingRoute' }] },
 
     rereadingRoute: {
       tags: 'writingRoute',
-      meta: closingLabel,
+      meta: waiting('the infra etcd to return the route', advice.infraEtcd),
       description: 'A failed write may have been applied, so the route is read before the next write.',
-      initial: 'retryingRead',
+      initial: 'backingOff',
       states: {
-        retryingRead: retryState('reading'),
+        backingOff: retryState('reading'),
         reading: {
           invoke: {
             id: 'readRoute',
@@ -129,150 +167,15 @@ export const failoverMachine = failover.createMachine({
               {
                 guard: ({ event }) => event.output.container === null,
                 target: '#failover.fencingOldJupyter',
-                actions: assign({ route: ({ event }) => event.output }),
+                actions: withEvent('noteRoute'),
               },
-              { target: '#failover.confirmingLeader', actions: assign({ route: ({ event }) => event.output }) },
+              { target: '#failover.confirmingLeader', actions: withEvent('noteRoute') },
             ],
-            onError: { target: 'retryingRead', actions: reportError('route.read_failed') },
+            onError: { target: 'backingOff', actions: reportError('route.read_failed') },
           },
-          after: { storeMs: { target: 'retryingRead', actions: reportTimeout('route.read_failed') } },
+          after: { storeMs: { target: 'backingOff', actions: reportTimeout('route.read_failed') } },
         },
       },
-    },
-
-    fencingOldJupyter,
-
-    startingJupyter: {
-      tags: 'startingJupyter',
-      meta: startLabel,
-      entry: ['countAttempt', assign({ jupyterHost: ({ context }) => context.leader })],
-      invoke: {
-        id: 'startJupyter',
-        src: 'startJupyter',
-        input: ({ context }) => ({ node: leaderOf(context), roster: context.roster }),
-        onDone: 'openingRoute',
-        onError: { target: 'diagnosingFailure', actions: { type: 'reportStartFailure', params: ({ event }) => reasonOf(event.error) } },
-      },
-      on: {
-        ...onLeaderChange('fencingOldJupyter'),
-        'jupyter.died': {
-          guard: withEvent('isLeaderJupyterDead'),
-          target: 'diagnosingFailure',
-          actions: { type: 'reportStartFailure', params: 'it exited during startup' },
-        },
-      },
-      after: { startJupyterMs: { target: 'diagnosingFailure', actions: { type: 'reportStartFailure', params: timedOut } } },
-    },
-    diagnosingFailure: {
-      tags: 'startingJupyter',
-      meta: startLabel,
-      description: "Reads Jupyter's log and checks the storage to find the cause.",
-      invoke: {
-        id: 'diagnoseJupyter',
-        src: 'diagnoseJupyter',
-        input: ({ context }) => ({ node: leaderOf(context) }),
-        onDone: { target: 'retryingStart', actions: { type: 'noteFailure', params: ({ event }) => ({ failure: event.output }) } },
-        onError: {
-          target: 'retryingStart',
-          actions: {
-            type: 'noteFailure',
-            params: ({ event }) => ({ failure: { isStorage: false, reason: `its log could not be read: ${reasonOf(event.error)}` } }),
-          },
-        },
-      },
-      on: onLeaderChange('fencingOldJupyter'),
-      after: {
-        diagnoseJupyterMs: {
-          target: 'retryingStart',
-          actions: { type: 'noteFailure', params: { failure: { isStorage: false, reason: 'its log could not be read in time' } } },
-        },
-      },
-    },
-    retryingStart: {
-      ...retryState([{ guard: 'canRetry', target: 'startingJupyter' }, { target: 'failingToStart' }], startLabel),
-      tags: 'startingJupyter',
-      on: onLeaderChange('fencingOldJupyter'),
-    },
-
-    failingToStart: {
-      tags: 'startingJupyter',
-      description: 'Jupyter does not start on the leader. A local failure is distinguished from a general one without killing a container.',
-      entry: 'noteRound',
-      initial: 'deciding',
-      on: onLeaderChange('fencingOldJupyter'),
-      states: {
-        deciding: {
-          always: [
-            { guard: 'isStorageFailure', target: 'awaitingStorage' },
-            { guard: 'hasFailedElsewhere', target: 'failingEverywhere' },
-            { target: 'transferringLeadership' },
-          ],
-        },
-        transferringLeadership: {
-          meta: waiting('a leadership transfer, because Jupyter does not start on the leader', advice.etcd),
-          description: 'Transfers the leadership to try Jupyter in another container.',
-          entry: { type: 'reportJupyterFailing', params: { code: 'jupyter.relocating' } },
-          invoke: {
-            id: 'transferLeadership',
-            src: 'transferLeadership',
-            input: ({ context }) => ({ leader: leaderOf(context), avoid: [] }),
-            onDone: 'awaitingNewLeader',
-            onError: { target: 'awaitingNewLeader', actions: reportError('leader.transfer_failed') },
-          },
-          after: { transferLeadershipMs: { target: 'awaitingNewLeader', actions: reportTimeout('leader.transfer_failed') } },
-        },
-        awaitingNewLeader: {
-          meta: waiting('a new leader or the next retry', advice.container, { tone: 'bad' }),
-          description: 'Retries in the same container until another one leads.',
-          after: { jupyterBackoff: '#failover.startingJupyter' },
-        },
-        failingEverywhere: {
-          meta: waiting(
-            'the next retry, because Jupyter failed to start in several containers',
-            "Check Jupyter's error and settings, the image and the containers' memory.",
-            { tone: 'bad' },
-          ),
-          description: 'Jupyter failed in several containers, so none is replaced. Retries with backoff.',
-          entry: { type: 'reportJupyterFailing', params: { code: 'jupyter.failing' } },
-          after: { jupyterBackoff: '#failover.startingJupyter' },
-        },
-        awaitingStorage: {
-          meta: waiting('the shared storage to be usable by the user regent', advice.storage, { tone: 'bad' }),
-          description: 'The notebook user cannot use the shared storage, which affects all containers.',
-          entry: { type: 'report', params: ({ context }) => createEvent('jupyter.storage_unusable', { reason: context.failure.reason }) },
-          after: { jupyterBackoff: '#failover.startingJupyter' },
-        },
-      },
-    },
-
-    openingRoute: {
-      tags: 'writingRoute',
-      meta: waiting('the infra etcd to store the new route', advice.infraEtcd),
-      invoke: {
-        id: 'openRoute',
-        src: 'openRoute',
-        input: ({ context }) => ({ expected: context.route, target: leaderOf(context) }),
-        onDone: {
-          target: 'confirmingLeader',
-          actions: [
-            assign({ route: ({ event }) => event.output }),
-            {
-              type: 'report',
-              params: ({ event }) => createEvent('route.opened', { taskId: event.output.container, epoch: event.output.epoch }),
-            },
-          ],
-        },
-        onError: { target: 'rereadingRoute', actions: reportError('route.open_failed') },
-      },
-      // A leader change or a lost container does not interrupt this write. It is handled once the outcome of the write is known.
-      after: { storeMs: { target: 'rereadingRoute', actions: reportTimeout('route.open_failed') } },
-    },
-    confirmingLeader: {
-      always: [
-        { guard: ({ context }) => context.leader === null, target: 'closingRoute' },
-        { guard: ({ context }) => context.leader?.taskId !== context.route.container, target: 'closingRoute' },
-        { target: 'serving' },
-      ],
     },
   },
 });

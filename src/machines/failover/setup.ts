@@ -1,6 +1,5 @@
-/** The context of the failover statechart, its actors, actions and guards. */
+/** The actors, actions and guards of the failover statechart. */
 import { assign, enqueueActions, sendParent, setup } from 'xstate';
-import { backoffMs } from '../../domain/backoff.ts';
 import { createEvent, type RegentEvent } from '../../domain/events/catalog.ts';
 import { hostOf, type JupyterRoute, type OpenRoute } from '../../domain/jupyter/jupyter-route.ts';
 import type { Roster } from '../../domain/jupyter/kernel-lease.ts';
@@ -8,80 +7,14 @@ import type { JupyterStopResult, JupyterFailure, JupyterProbeResult, ReachableNo
 import { delaysOf } from '../shared/delays.ts';
 import type { ClusterToFailover, FailoverToCluster } from '../shared/events.ts';
 import { limits } from '../shared/limits.ts';
-import { required, withEvent, type EventOf } from '../shared/params.ts';
+import { withEvent, type EventOf } from '../shared/params.ts';
 import { reported } from '../shared/report.ts';
 import { promiseSlot } from '../shared/slots.ts';
 import type { StateMeta } from '../shared/labels.ts';
-
-export interface FailoverInput {
-  readonly route: JupyterRoute;
-}
-
-export interface FailoverContext {
-  route: JupyterRoute;
-  /** The etcd leader, which should host Jupyter. `null` while no leader is known. */
-  leader: ReachableNode | null;
-  /** The container in which a Jupyter may be running. That Jupyter must stop or be fenced before another one starts. */
-  jupyterHost: ReachableNode | null;
-  /** The task id in the latest write of the serving lease, which may still be in flight. `null` if that write grants it to no container. */
-  holder: string | null;
-  /** Whether an earlier daemon may have started a Jupyter that the route does not name. If so, its serving lease must expire first. */
-  mayHaveUnknownHolder: boolean;
-  /** The task id of a leader whose etcd has died since its Jupyter last answered a probe. Its route is closed without a drain. */
-  deadLeader: string | null;
-  /** Consecutive attempts to start or to stop Jupyter in the same container. */
-  attempts: number;
-  /** Consecutive unanswered probes: of the routed Jupyter in `serving`, and of the old Jupyter's container in `fencingOldJupyter`. */
-  missedProbes: number;
-  /** Task ids of the containers in which Jupyter has failed to start since the route was last open. */
-  failedOn: readonly string[];
-  /** Whether an overload has begun or ended since the route was last open. It may then explain those failures. */
-  hasLoadChanged: boolean;
-  /** The cause of the latest failure to start. */
-  failure: JupyterFailure;
-  /** Failed rounds of start attempts since the route was last open. It determines the backoff. */
-  rounds: number;
-  /** The roster to pass to the next Jupyter when it starts. */
-  roster: Roster | null;
-}
+import { jupyterBackoffMs, jupyterHostOf, leaderOf, nextHolderOf, noFailure, routedNodeOf } from './context.ts';
+import type { FailoverContext, FailoverInput } from './context.ts';
 
 type On<Type extends ClusterToFailover['type']> = EventOf<ClusterToFailover, Type>;
-
-const noFailure: JupyterFailure = { isStorage: false, reason: '' };
-
-export function initialContext({ route }: FailoverInput): FailoverContext {
-  return {
-    route,
-    leader: null,
-    jupyterHost: hostNode(route),
-    holder: null,
-    mayHaveUnknownHolder: true,
-    deadLeader: null,
-    attempts: 0,
-    missedProbes: 0,
-    failedOn: [],
-    hasLoadChanged: false,
-    failure: noFailure,
-    rounds: 0,
-    roster: null,
-  };
-}
-
-/** The next holder of the serving lease: the leader, or `null` while the old Jupyter may still be running in that same container. */
-export function nextHolderOf({ leader, jupyterHost }: Pick<FailoverContext, 'leader' | 'jupyterHost'>): string | null {
-  return leader === null || leader.taskId === jupyterHost?.taskId ? null : leader.taskId;
-}
-
-/** Whether the leadership has left the routed container and that container is not known to have failed. */
-export function isPlannedMove(context: FailoverContext): boolean {
-  const { route, jupyterHost, deadLeader } = context;
-  return route.container !== null && jupyterHost !== null && jupyterHost.taskId !== deadLeader && nextHolderOf(context) !== null;
-}
-
-/** The backoff before the next round of attempts to start Jupyter. */
-export function jupyterBackoffMs({ rounds }: FailoverContext): number {
-  return backoffMs(rounds, 1, { firstMs: limits.jupyterBackoffMs, maxMs: limits.jupyterBackoffMaxMs });
-}
 
 export const failover = setup({
   types: {
@@ -109,6 +42,10 @@ export const failover = setup({
   },
   actions: {
     report: sendParent((_, event: RegentEvent) => reported(event)),
+    noteRoute: assign((_, { output }: { output: JupyterRoute }) => ({ route: output })),
+    noteRoster: assign((_, { roster }: On<'roster.changed'>) => ({ roster })),
+    noteLoadChange: assign({ hasLoadChanged: true }),
+    noteDeadLeader: assign((_, { taskId }: On<'etcd.died'>) => ({ deadLeader: taskId })),
     noteLeader: assign(({ context }, { leader }: On<'leader.changed'>) =>
       leader?.taskId === context.leader?.taskId ? {} : { leader, attempts: 0 },
     ),
@@ -124,6 +61,7 @@ export const failover = setup({
       return { mayHaveUnknownHolder: context.mayHaveUnknownHolder && !known.includes(found) };
     }),
     clearOldJupyter: assign({ jupyterHost: null, mayHaveUnknownHolder: false }),
+    resetAttempts: assign({ attempts: 0, missedProbes: 0 }),
     countAttempt: assign({ attempts: ({ context }) => context.attempts + 1 }),
     resetMissedProbes: assign({ missedProbes: 0, deadLeader: null }),
     countMissedProbe: assign({ missedProbes: ({ context }) => context.missedProbes + 1 }),
@@ -199,6 +137,7 @@ export const failover = setup({
   },
   guards: {
     isRouteOpen: ({ context }) => context.route.container !== null,
+    isLeaderRouted: ({ context }) => context.leader?.taskId === context.route.container,
     isUnresponsive: ({ context }) => context.missedProbes >= limits.jupyterMissesToReport,
     isResponsiveAgain: ({ context }, { output }: { output: JupyterProbeResult }) =>
       output === 'responsive' && context.missedProbes >= limits.jupyterMissesToReport,
@@ -249,16 +188,3 @@ export const onLeaderChange = (target: string) => ({
   'leader.changed': { guard: withEvent('isAnotherLeader'), target, actions: withEvent('noteLeader') },
   'container.gone': { guard: withEvent('isLeaderGone'), target, actions: withEvent('noteGone') },
 });
-
-/** The container in which a Jupyter may still be running, even if the route is closed. */
-function hostNode(route: JupyterRoute): ReachableNode | null {
-  const jupyterHost = hostOf(route);
-  return jupyterHost === null ? null : { taskId: jupyterHost.container, address: jupyterHost.address };
-}
-
-export const leaderOf = ({ leader }: FailoverContext): ReachableNode => required(leader, 'a leader');
-export const jupyterHostOf = ({ jupyterHost }: FailoverContext): ReachableNode => required(jupyterHost, 'the container of the old Jupyter');
-
-export function routedNodeOf({ route }: FailoverContext): ReachableNode {
-  return required(route.container === null ? null : { taskId: route.container, address: route.address }, 'an open route');
-}

@@ -22,12 +22,12 @@ test('a move closes the route, disconnects the gateways and stops Jupyter, then 
   const frames = framesOf('move');
   assert.deepEqual(column(frames, 'infra etcd', 'epoch'), ['1: a', '1: a', '2: closed', '2: closed', '2: closed', '2: closed', '3: b']);
   assert.deepEqual(column(frames, 'daemon', 'what').slice(1), [
-    'open, looking',
+    'serving, probingJupyter',
     'gateways: awaitingConfirmation, Jupyter: stopping',
     'gateways: awaitingConfirmation, Jupyter: stopping',
-    'gateways: followed, Jupyter: stopping',
-    'opening',
-    'open, looking',
+    'gateways: disconnected, Jupyter: stopping',
+    'openingRoute',
+    'serving, probingJupyter',
   ]);
   assert.deepEqual(column(frames, 'gateway', 'what').slice(3), ['serves a', 'not forwarding', 'not forwarding', 'serves b']);
 });
@@ -38,7 +38,7 @@ test('a partitioned gateway stops forwarding before its lease expires, and the d
   assert.deepEqual(column(frames, 'daemon', 'what').slice(3), [
     'gateways: awaitingConfirmation, Jupyter: stopping',
     'gateways: awaitingConfirmation, Jupyter: stopping',
-    'gateways: followed, Jupyter: stopping',
+    'gateways: disconnected, Jupyter: stopping',
   ]);
 });
 

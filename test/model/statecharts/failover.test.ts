@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { closing, hostOf, opening, type JupyterRoute } from '../../../src/domain/jupyter/jupyter-route.ts';
 import type { ReachableNode } from '../../../src/domain/mesos/observations.ts';
-import { jupyterBackoffMs, type FailoverContext } from '../../../src/machines/failover/setup.ts';
+import { jupyterBackoffMs, type FailoverContext } from '../../../src/machines/failover/context.ts';
 import { failoverMachine } from '../../../src/machines/failover/failover.machine.ts';
 import { limits } from '../../../src/machines/shared/limits.ts';
 import { describeStatechart } from './statechart.ts';
@@ -60,7 +60,7 @@ function shape(context: Context, { value }: Pick<Snapshot, 'value'>) {
   const { route, leader, jupyterHost, deadLeader, attempts, missedProbes, failedOn, failure, rounds } = context;
   const at = JSON.stringify(value);
   const isAlone = leader === null && failedOn.length === 0;
-  const isTrying = /startingJupyter|retryingStart|diagnosingFailure|failing/.test(at);
+  const isTrying = at.includes('startingJupyter');
   return [
     route.container,
     leader?.taskId,
@@ -126,8 +126,8 @@ describeStatechart(failoverMachine, {
   shape,
   novelty,
   silent: {
-    'failover.diagnosingFailure after diagnoseJupyterMs': 'that the log could not be read is said with what comes of it',
-    'failover.diagnosingFailure when diagnoseJupyter fails': 'that the log could not be read is said with what comes of it',
+    'failover.startingJupyter.diagnosingFailure after diagnoseJupyterMs': 'that the log could not be read is said with what comes of it',
+    'failover.startingJupyter.diagnosingFailure when diagnoseJupyter fails': 'that the log could not be read is said with what comes of it',
     'failover.fencingOldJupyter.oldJupyter.running.probing when probeOldJupyter fails (1)': 'that Jupyter did not end was said when the look began',
   },
   rests: ['fencingOldJupyter.newLease.awaitingLeader'],
@@ -142,7 +142,7 @@ describeStatechart(failoverMachine, {
     'the old Jupyter keeps running and keeps its lease while the gateways drain':
       () =>
       ({ to, started, told }) => {
-        if (!to.matches('drainingRequests')) return;
+        if (!to.matches({ closingRoute: 'drainingRequests' })) return;
         assert.ok(started.every(({ slot }) => slot === 'awaitGateways' || slot === 'probeFollower'));
         assert.ok(told.every(({ type }) => type !== 'service.withdrawn'));
         assert.notEqual((to.context as Context).jupyterHost, null);
@@ -151,7 +151,7 @@ describeStatechart(failoverMachine, {
       () =>
       ({ from, move, started }) => {
         const close = started.find(({ slot }) => slot === 'closeRoute');
-        if (close === undefined || !(from.matches('serving') || from.matches('drainingRequests'))) return;
+        if (close === undefined || !(from.matches('serving') || from.matches({ closingRoute: 'drainingRequests' }))) return;
         const { jupyterHost, deadLeader } = from.context as Context;
         const isMove = move?.kind === 'event' && move.event.type === 'leader.changed' && jupyterHost !== null && jupyterHost.taskId !== deadLeader;
         assert.equal((close.input as { drain: boolean }).drain, isMove);
@@ -264,7 +264,7 @@ describeStatechart(failoverMachine, {
         if (move?.kind !== 'event' || move.event.type !== 'jupyter.died') return;
         const { route, leader } = from.context as Context;
         const { taskId } = move.event as unknown as { taskId: string };
-        const matters = from.matches('serving') ? taskId === route.container : from.matches('startingJupyter') && taskId === leader?.taskId;
+        const matters = from.matches('serving') ? taskId === route.container : from.matches({ startingJupyter: 'starting' }) && taskId === leader?.taskId;
         if (!matters) return assert.deepEqual([to.value, started, told], [from.value, [], []]);
         assert.notDeepEqual(to.value, from.value);
       },
@@ -342,7 +342,7 @@ describeStatechart(failoverMachine, {
       return ({ started, from, to, atMs, move }) => {
         if (move?.kind === 'event' && to.matches('fencingOldJupyter')) inARow = 0;
         if (to.matches('fencingOldJupyter') || to.matches('serving') || to.matches('openingRoute')) inARow = 0;
-        const isPausing = (['awaitingNewLeader', 'failingEverywhere', 'awaitingStorage'] as const).some((leaf) => to.matches({ failingToStart: leaf }));
+        const isPausing = (['awaitingNewLeader', 'failingEverywhere', 'awaitingStorage'] as const).some((leaf) => to.matches({ startingJupyter: { failingToStart: leaf } }));
         if (isPausing) {
           pausingSinceMs ??= atMs;
           pauseMs = jupyterBackoffMs(to.context as Context);
@@ -352,7 +352,7 @@ describeStatechart(failoverMachine, {
           if (slot !== 'startJupyter') continue;
           inARow += 1;
           assert.ok(inARow <= limits.jupyterAttempts, `${inARow} consecutive attempts`);
-          if (pausingSinceMs !== null && from.matches('failingToStart') && to.matches('startingJupyter')) {
+          if (pausingSinceMs !== null && from.matches({ startingJupyter: 'failingToStart' }) && to.matches({ startingJupyter: 'starting' })) {
             assert.equal(atMs - pausingSinceMs, pauseMs);
             assert.equal(
               pauseMs,
@@ -365,7 +365,7 @@ describeStatechart(failoverMachine, {
     },
     'a storage failure is not held against the container': () => (step) => {
       const { failure, failedOn } = step.to.context as Context;
-      if (step.to.matches('failingToStart') && failure.isStorage) assert.deepEqual(failedOn, (step.from.context as Context).failedOn);
+      if (step.to.matches({ startingJupyter: 'failingToStart' }) && failure.isStorage) assert.deepEqual(failedOn, (step.from.context as Context).failedOn);
     },
     'the leadership is transferred only if Jupyter failed in one container, and never for a storage failure':
       () =>
@@ -380,7 +380,7 @@ describeStatechart(failoverMachine, {
     'a failure to start is reported with its cause':
       () =>
       ({ from, to, told }) => {
-        if (!to.matches('failingToStart') || from.matches('failingToStart')) return;
+        if (!to.matches({ startingJupyter: 'failingToStart' }) || from.matches({ startingJupyter: 'failingToStart' })) return;
         const { reason } = (to.context as Context).failure;
         assert.notEqual(reason, '');
         assert.ok(told.some(({ type, fields }) => type === 'decision' && (fields as { reason?: string }).reason === reason));

@@ -4,6 +4,7 @@ import { globSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { test } from 'node:test';
 import type { AnyStateNode } from 'xstate';
+import { wordsOf } from '#inspector/state-words.ts';
 import { describeStructure, nodesOf } from '#model-tests';
 import { electionTimes } from '../../../src/domain/etcd/election-times.ts';
 import { clusterMachine } from '../../../src/machines/cluster/cluster.machine.ts';
@@ -88,7 +89,7 @@ for (const [file, machine] of Object.entries(machines)) {
     assert.deepEqual(bare, [], 'states without labels');
     for (const node of nodesOf(machine)) {
       const { name, waitsFor, operator } = (node.meta ?? {}) as Partial<StateMeta>;
-      assert.notEqual(name?.replaceAll(' ', '').toLowerCase(), node.key.toLowerCase(), `${node.id}: the name only repeats the key`);
+      assert.notEqual(name, wordsOf(node.key, { waitsFor }).name, `${node.id}: the name only repeats the key`);
       assert.equal(waitsFor === undefined, operator === undefined, `${node.id}: waitsFor and operator must be given together`);
       if (waitsFor === undefined) continue;
       assert.match(waitsFor, /^[a-z]/i, node.id);

@@ -7,10 +7,11 @@ import { createEvent } from '../../domain/events/catalog.ts';
 import { limits } from '../shared/limits.ts';
 import { reportError, reportTimeout } from '../shared/report.ts';
 import { waiting } from '../shared/labels.ts';
-import { failover, jupyterHostOf, type FailoverContext } from './setup.ts';
+import { jupyterHostOf, type FailoverContext } from './context.ts';
+import { failover } from './setup.ts';
 
 const cancel = {
-  target: '#failover.closingRoute',
+  target: '#failover.closingRoute.writing',
   actions: {
     type: 'report',
     params: ({ context }: { context: FailoverContext }) => createEvent('route.drain_cancelled', { taskId: jupyterHostOf(context).taskId }),
@@ -18,17 +19,17 @@ const cancel = {
 } as const;
 
 export const drainingRequests = failover.createStateConfig({
-  meta: waiting('every gateway to disconnect from the old container, or its lease to expire', 'Check `./regent logs gateway`.'),
+  meta: waiting('the gateways to finish their requests in flight', 'Check `./regent logs gateway`.'),
   description: 'The gateways hold new requests and finish those in flight.',
-  always: { guard: not('hasOldJupyter'), target: 'closingRoute' },
+  always: { guard: not('hasOldJupyter'), target: 'writing' },
   invoke: {
     id: 'awaitDrain',
     src: 'awaitGateways',
     input: ({ context }) => ({ epoch: context.route.epoch }),
-    onDone: 'fencingOldJupyter',
-    onError: { target: 'fencingOldJupyter', actions: reportError('route.drain_failed') },
+    onDone: 'closed',
+    onError: { target: 'closed', actions: reportError('route.drain_failed') },
   },
-  after: { awaitGatewaysMs: { target: 'fencingOldJupyter', actions: reportTimeout('route.drain_failed') } },
+  after: { awaitGatewaysMs: { target: 'closed', actions: reportTimeout('route.drain_failed') } },
   initial: 'awaitingGateways',
   states: {
     awaitingGateways: { description: 'Idle gateways confirm before a probe is needed.', after: { drainProbeAfterMs: 'probingOldLeader' } },
