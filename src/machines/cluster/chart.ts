@@ -1,11 +1,11 @@
 /** The cluster's setup with all named actions and guards. Each region is built from it. */
 import { hasOnlyUnreachableMembers, isEveryMemberDead, possibleMembers, stillHealthy } from '../../domain/containers/container-reports.ts';
 import { createEvent } from '../../domain/events/catalog.ts';
-import { isSameRoster } from '../../domain/jupyter/kernel-lease.ts';
 import { avoidedAgents } from '../../domain/mesos/launch-failures.ts';
 import { canLose, isMajorityDead, quorum } from '../../domain/etcd/membership.ts';
 import { releasedActor } from '../../domain/monitoring/released-names.ts';
 import { reasonOf } from '../shared/slots.ts';
+import { rosterUpdates } from './child-updates.ts';
 import { containersActions } from './containers.actions.ts';
 import {
   containerOf,
@@ -23,9 +23,9 @@ import { lostHostActions } from './lost-host.actions.ts';
 import { canRemove, isRemovalDue, shouldRebalance, maintenanceActions, rebalanceMove } from './maintenance.actions.ts';
 import { markedGoneActions } from './marked-gone.actions.ts';
 import { mesosActions } from './mesos.actions.ts';
+import { observationActions } from './observations.actions.ts';
 import { graceMs, overloadActions } from './overload.actions.ts';
 import { rolloutActions } from './rollout.actions.ts';
-import { rosterActions, rosterOf } from './roster.actions.ts';
 import { serviceActions } from './service.actions.ts';
 import { cluster } from './setup.ts';
 import { switchoverObstacle } from './switchover.ts';
@@ -41,7 +41,7 @@ export const chart = cluster.extend({
     ...serviceActions,
     ...maintenanceActions,
     ...rolloutActions,
-    ...rosterActions,
+    ...observationActions,
   },
   guards: {
     hasNamesToAssign: ({ context }) => desiredNames(context) !== context.names,
@@ -76,13 +76,11 @@ export const chart = cluster.extend({
     canSwitchOver: ({ context }, { taskId }: On<'leader.switchover'>) => switchoverObstacle(context, taskId) === null,
     mustSwitchOver: ({ context }, { taskId, isUrgent }: On<'leader.switchover'>) =>
       isUrgent === true && switchoverObstacle(context, taskId) === null,
-    hasStaleRoster: ({ context }) => !isSameRoster(rosterOf(context), context.roster),
+    hasStaleRoster: ({ context }) => rosterUpdates(context).length > 0,
     hasShortage: ({ context }) => context.shortage !== '',
     hasAvoidedAgents: ({ context }) => avoidedAgents(context.launchFailures).length > 0,
   },
 });
-
-export const leadershipActions = ['sendRoles', 'sendLeaderToFailover', 'updateRollout'] as const;
 
 /** Builds the transition for an error in a child actor, which is a bug: the daemon reports it and exits, and its supervisor restarts it. */
 export const exitOnFailure = (actor: string, target = 'deposed') =>

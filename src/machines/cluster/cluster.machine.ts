@@ -9,6 +9,7 @@ import type { JupyterRoute } from '../../domain/jupyter/jupyter-route.ts';
 import { sizes } from '../../domain/changes/operator-commands.ts';
 import { agents } from './agents.region.ts';
 import { chart, exitOnFailure } from './chart.ts';
+import { containers } from './containers.region.ts';
 import { initialContext, containerId, isFormed, sizeOf, contextFromStore } from './context.ts';
 import { leadership } from './leadership.region.ts';
 import { canShrink } from './maintenance.actions.ts';
@@ -24,7 +25,7 @@ import { tearingDown } from './tearing-down.state.ts';
 import { retryState } from '../shared/delays.ts';
 import { withEvent } from '../shared/params.ts';
 import { reportError, reportTimeout } from '../shared/report.ts';
-import { advice, stable, waiting } from '../shared/labels.ts';
+import { advice, waiting } from '../shared/labels.ts';
 
 const leaseLabel = waiting('the lease, which a previous daemon may still hold', advice.infraEtcd);
 const loadingLabel = waiting('the infra etcd to return the cluster state', advice.infraEtcd);
@@ -127,66 +128,7 @@ export const clusterMachine = chart.createMachine({
           target: 'paused',
           actions: { type: 'report', params: createEvent('cluster.paused', {}) },
         },
-        'container.changed': {
-          actions: [
-            // First record the report. `trackLaunchFailures` compares it with the previous one, which `noteReport` overwrites.
-            withEvent('trackLaunchFailures'),
-            withEvent('noteReport'),
-            // Then update the child actors. The failover chart must have the new roster and the loss before it learns the leader.
-            'shareRoster',
-            'broadcast',
-            withEvent('notifyContainerGone'),
-            'sendLeaderToFailover',
-            // The remaining actions read the recorded report, and do not depend on each other.
-            'grantKills',
-            { type: 'notifyRemovedMembers', params: { listed: null } },
-            'releaseEmptyAgents',
-            'updateRollout',
-            'trackSuspects',
-            withEvent('noteUnconfirmed'),
-          ],
-        },
-        'container.died': { actions: [withEvent('notifyJupyterDied'), withEvent('triggerElection')] },
-        // Evict only if the other members form a quorum. If they are unresponsive too, the daemon itself may be partitioned.
-        'container.silent': [{ guard: withEvent('mayBeSlow') }, { guard: withEvent('hasQuorumWithout'), actions: withEvent('condemn') }],
-        'container.slow': { actions: withEvent('noteSlow') },
-        'load.changed': { actions: [withEvent('noteLoad'), withEvent('forwardLoad'), 'broadcast', 'trackSuspects'] },
-        'container.doubtful': { actions: withEvent('reconcileTask') },
-        'offer.unused': { actions: withEvent('returnOffer') },
-        'offer.rescinded': { actions: { type: 'dropOffers', params: ({ event }) => ({ offerId: event.offerId }) } },
-        'agent.failed': { actions: withEvent('reconcileAgentTasks') },
-        'agents.leaving': { actions: [withEvent('noteInverseOffers'), 'releaseEmptyAgents'] },
-        'agent.staying': { actions: withEvent('dropInverseOffer') },
-        'task.changed': { actions: [withEvent('routeTask'), withEvent('trackMarkedGone'), withEvent('dropConfirmedTask')] },
-        'tasks.unconfirmed': { actions: 'reconcileUnconfirmed' },
-        'member.unresponsive': { actions: withEvent('evictUnresponsive') },
-        'leader.silent': { actions: withEvent('evictUnresponsiveLeader') },
-        'members.healthy': {
-          actions: [withEvent('noteHealthy'), 'notifyJoined', 'broadcast', 'grantKills', 'adoptResponding', 'trackSuspects'],
-        },
-        'members.listed': {
-          actions: [
-            withEvent('noteListed'),
-            'sendVoters',
-            'notifyJoined',
-            withEvent('notifyRemovedMembers'),
-            'grantKills',
-            'trackSuspects',
-          ],
-        },
-        'membership.bootstrap': { actions: withEvent('startInitialMembers') },
-        'membership.formationFailed': { actions: withEvent('evictInitialMembers') },
-        'member.start': { actions: withEvent('startJoiningMember') },
-        // The expiry of the serving lease fences a slow container's Jupyter, so the failover needs no eviction.
-        'service.condemn': [{ guard: withEvent('mayBeSlow') }, { actions: withEvent('condemn') }],
-        'member.replace': { actions: withEvent('condemn') },
-        'snapshots.kept': { actions: withEvent('noteSnapshots') },
-        'etcd.snapshot': { actions: withEvent('forwardSnapshotCommand') },
-        'etcd.restore': { actions: withEvent('forwardSnapshotCommand') },
-        'rollout.start': { actions: withEvent('forwardRolloutCommand') },
-        'rollout.abort': { actions: withEvent('forwardRolloutCommand') },
-        'rollout.saved': { actions: [withEvent('noteRollout'), 'updateRollout'] },
-        'rollout.retiring': { actions: withEvent('noteRetiring') },
+        'cluster.tearDown': 'tearingDown',
         'session.failedOver': {
           target: 'deposed',
           actions: { type: 'report', params: ({ event }) => createEvent('mesos.superseded', { reason: event.why }) },
@@ -196,21 +138,7 @@ export const clusterMachine = chart.createMachine({
           actions: { type: 'report', params: ({ event }) => createEvent('daemon.lease_lost', { reason: event.why }) },
         },
       },
-      states: {
-        containers: {
-          initial: 'monitoring',
-          states: { monitoring: { meta: stable(), on: { 'cluster.tearDown': '#cluster.tearingDown' } } },
-        },
-        session,
-        placement,
-        agents,
-        membership,
-        leadership,
-        maintenance,
-        hostnames,
-        route,
-        storage,
-      },
+      states: { containers, session, placement, agents, membership, leadership, maintenance, hostnames, route, storage },
     },
     paused,
     tearingDown,

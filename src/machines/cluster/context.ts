@@ -262,7 +262,7 @@ export function isAgentUnconfirmed({ unconfirmed }: ClusterContext, { agentId }:
   return unconfirmed.some((task) => task.agentId === agentId);
 }
 
-export function containerId(slot: number): string {
+export function containerId(slot: number): `container-${number}` {
   return `container-${slot}`;
 }
 

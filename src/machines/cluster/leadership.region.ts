@@ -3,7 +3,7 @@ import { not } from 'xstate';
 import { createEvent } from '../../domain/events/catalog.ts';
 import { advice, stable, waiting } from '../shared/labels.ts';
 import { withEvent } from '../shared/params.ts';
-import { chart, leadershipActions } from './chart.ts';
+import { chart } from './chart.ts';
 
 const electingLabel = waiting('etcd in the containers to elect a leader', advice.etcd);
 
@@ -27,9 +27,6 @@ export const leadership = chart.createStateConfig({
       target: '.elected',
       actions: [
         withEvent('noteLeader'),
-        'adoptResponding',
-        withEvent('sendClusterId'),
-        ...leadershipActions,
         {
           type: 'report',
           params: ({ event }) => createEvent('leader.elected', { taskId: event.leader.taskId, term: event.leader.raftTerm }),

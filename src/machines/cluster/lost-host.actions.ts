@@ -7,7 +7,7 @@ import { canLose } from '../../domain/etcd/membership.ts';
 import { limits } from '../shared/limits.ts';
 import { containerId, type ClusterContext, type On } from './context.ts';
 import { graceMs } from './overload.actions.ts';
-import { cluster, enqueueWith } from './setup.ts';
+import { cluster, enqueueWith, type EnqueueArgs } from './setup.ts';
 
 const timerOf = (taskId: string): string => `unresponsive ${taskId}`;
 const unconfirmedTimer = 'unconfirmed';
@@ -36,25 +36,6 @@ function delayedOf({ isOverloaded, reports, healthy, listed }: ClusterContext): 
 }
 
 export const lostHostActions = {
-  /** A stored container whose etcd responds is running. Its pinned host key then confirms its identity. */
-  adoptResponding: cluster.enqueueActions(({ context: { reports, healthy, leader }, enqueue }) => {
-    for (const { slot, taskId, phase, etcdStarted } of Object.values(reports))
-      if (phase === 'launching' && etcdStarted && (healthy.includes(taskId) || taskId === leader?.taskId))
-        enqueue.sendTo(containerId(slot), { type: 'member.responding' });
-  }),
-
-  /** Each suspect has a timer. One response, or the loss of the quorum, cancels it. */
-  trackSuspects: cluster.enqueueActions(({ context, enqueue }) => {
-    const suspects = [...new Set([...unresponsiveOf(context), ...delayedOf(context)])];
-    const changed = new Set(suspects).symmetricDifference(new Set(context.suspects));
-    for (const taskId of changed) {
-      enqueue.cancel(timerOf(taskId));
-      if (suspects.includes(taskId))
-        enqueue.raise({ type: 'member.unresponsive', taskId }, { id: timerOf(taskId), delay: 'unresponsiveMs' });
-    }
-    if (changed.size > 0) enqueue.assign({ suspects });
-  }),
-
   /** Once any grace has passed, first asks Mesos to kill the container, then stops waiting for the confirmation. */
   evictUnresponsive: enqueueWith(({ context, enqueue }, event: On<'member.unresponsive'>) => {
     if (!context.suspects.includes(event.taskId)) return;
@@ -66,16 +47,6 @@ export const lostHostActions = {
     if (forMs >= graceMs(context, event.taskId))
       enqueue.sendTo(containerId(report.slot), isEvicted(report) ? { type: 'kill.unconfirmed' } : { type: 'condemn', why });
     enqueue.raise({ ...event, forMs: forMs + limits.killConfirmMs }, { id: timerOf(event.taskId), delay: 'killConfirmMs' });
-  }),
-
-  noteUnconfirmed: enqueueWith(({ context, enqueue }, event: On<'container.changed'>) => {
-    const { taskId, agentId, phase } = event.report;
-    const others = context.unconfirmed.filter((task) => task.taskId !== taskId);
-    if (phase === 'provisioning') enqueue.assign({ unconfirmed: others });
-    if (agentId === null || (phase !== 'abandoned' && phase !== 'outOfReach')) return;
-    enqueue.assign({ unconfirmed: [...others, { taskId, agentId }] });
-    enqueue.cancel(unconfirmedTimer);
-    enqueue.raise({ type: 'tasks.unconfirmed' }, { id: unconfirmedTimer, delay: 'reconcileTaskMs' });
   }),
 
   /**
@@ -102,3 +73,24 @@ export const lostHostActions = {
   /** Asks Mesos for all tasks of the framework, which reveals those that an earlier daemon abandoned. */
   reconcileImplicitly: cluster.enqueueActions(({ enqueue }) => enqueue.sendTo('mesosSession', { type: 'tasks.reconcile', tasks: [] })),
 };
+
+/** Each suspect has a timer. One response, or the loss of the quorum, cancels it. */
+export function trackSuspects({ enqueue }: EnqueueArgs, context: ClusterContext): void {
+  const suspects = [...new Set([...unresponsiveOf(context), ...delayedOf(context)])];
+  const changed = new Set(suspects).symmetricDifference(new Set(context.suspects));
+  for (const taskId of changed) {
+    enqueue.cancel(timerOf(taskId));
+    if (suspects.includes(taskId)) enqueue.raise({ type: 'member.unresponsive', taskId }, { id: timerOf(taskId), delay: 'unresponsiveMs' });
+  }
+  if (changed.size > 0) enqueue.assign({ suspects });
+}
+
+/** A task is unconfirmed from when it is unreachable or abandoned until it is provisioned again or has a terminal status. */
+export function trackUnconfirmed({ context, enqueue }: EnqueueArgs, { taskId, agentId, phase }: ContainerReport): void {
+  const others = context.unconfirmed.filter((task) => task.taskId !== taskId);
+  if (phase === 'provisioning') enqueue.assign({ unconfirmed: others });
+  if (agentId === null || (phase !== 'abandoned' && phase !== 'outOfReach')) return;
+  enqueue.assign({ unconfirmed: [...others, { taskId, agentId }] });
+  enqueue.cancel(unconfirmedTimer);
+  enqueue.raise({ type: 'tasks.unconfirmed' }, { id: unconfirmedTimer, delay: 'reconcileTaskMs' });
+}

@@ -2,7 +2,7 @@
 import { reportOfTask, type ContainerReport } from '../../domain/containers/container-reports.ts';
 import { createEvent } from '../../domain/events/catalog.ts';
 import { penaltyOf } from '../../domain/mesos/launch-failures.ts';
-import { fits, type PlacementOffer } from '../../domain/mesos/placement.ts';
+import { fits, type InverseOffer, type PlacementOffer } from '../../domain/mesos/placement.ts';
 import { isActive, replacementOrder } from '../../domain/changes/rollout.ts';
 import { hasSharedAgent, nextMove, type Move } from '../../domain/mesos/spreading.ts';
 import { limits } from '../shared/limits.ts';
@@ -18,7 +18,7 @@ import {
   type On,
   type Removal,
 } from './context.ts';
-import { assignWith, cluster, enqueueWith } from './setup.ts';
+import { assignWith, cluster, enqueueWith, type EnqueueArgs } from './setup.ts';
 
 /** Whether each container is a healthy voter, so that etcd can spare one. Its agent may be unreachable. */
 export function canSpareMember({ reports, size, healthy, listed, leader }: ClusterContext): boolean {
@@ -197,34 +197,9 @@ export const maintenanceActions = {
 
   forgetRemoval: cluster.assign({ removal: null, busyKernels: [], rebalanceWaitMs: null }),
 
-  /** Records inverse offers. Mesos repeats them while an agent has containers, so only the first one for each agent is reported. */
-  noteInverseOffers: enqueueWith(({ context, enqueue }, event: On<'agents.leaving'>) => {
-    const fresh = event.offers.filter(({ agentId }) => !context.leaving.some((offer) => offer.agentId === agentId));
-    const leaving = [...context.leaving, ...event.offers];
-    enqueue.assign({ leaving });
-    if (fresh.length > 0 && isEveryAgentLeaving({ ...context, leaving })) {
-      return enqueue.emit(reported(createEvent('agent.maintenance_blocked', {})));
-    }
-    for (const { agentId } of fresh) {
-      const { hostname = null } = Object.values(context.reports).find((report) => report.agentId === agentId) ?? {};
-      enqueue.emit(reported(createEvent('agent.maintenance', { agent: hostname ?? agentId })));
-    }
-  }),
-
   dropInverseOffer: assignWith(({ context }, event: On<'agent.staying'>) => ({
     leaving: context.leaving.filter(({ offerId }) => offerId !== event.offerId),
   })),
-
-  /** Accepts the inverse offers of the agents that no longer run a container. */
-  releaseEmptyAgents: cluster.enqueueActions(({ context, enqueue }) => {
-    const used = Object.values(context.reports)
-      .filter(({ phase }) => phase !== 'wanted' && phase !== 'lost')
-      .map(({ agentId }) => agentId);
-    const offerIds = context.leaving.filter(({ agentId }) => !used.includes(agentId)).map(({ offerId }) => offerId);
-    if (offerIds.length === 0) return;
-    enqueue.assign({ leaving: context.leaving.filter(({ offerId }) => !offerIds.includes(offerId)) });
-    enqueue.sendTo('mesosSession', { type: 'agents.release', offerIds });
-  }),
 
   /** Revives offers. This is also how a new agent is discovered, because Mesos does not announce one. */
   reviveOffers: cluster.enqueueActions(({ enqueue }) => {
@@ -240,3 +215,15 @@ export const maintenanceActions = {
     enqueue.assign({ removal: { taskId, why, cause: 'rebalance' } });
   }),
 };
+
+/** Mesos repeats inverse offers while an agent has containers, so only the first one for each agent is reported. */
+export function reportInverseOffers({ context, enqueue }: EnqueueArgs, offers: readonly InverseOffer[]): void {
+  const fresh = offers.filter(({ agentId }) => !context.leaving.some((offer) => offer.agentId === agentId));
+  if (fresh.length > 0 && isEveryAgentLeaving({ ...context, leaving: [...context.leaving, ...offers] })) {
+    return enqueue.emit(reported(createEvent('agent.maintenance_blocked', {})));
+  }
+  for (const { agentId } of fresh) {
+    const { hostname = null } = Object.values(context.reports).find((report) => report.agentId === agentId) ?? {};
+    enqueue.emit(reported(createEvent('agent.maintenance', { agent: hostname ?? agentId })));
+  }
+}

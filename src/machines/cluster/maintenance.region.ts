@@ -26,6 +26,12 @@ export const maintenance = chart.createStateConfig({
     'are rebalanced when another agent has capacity.',
   initial: 'idle',
   on: {
+    'agents.leaving': { actions: withEvent('noteInverseOffers') },
+    'agent.staying': { actions: withEvent('dropInverseOffer') },
+    'rollout.start': { actions: withEvent('forwardRolloutCommand') },
+    'rollout.abort': { actions: withEvent('forwardRolloutCommand') },
+    'rollout.saved': { actions: [withEvent('noteRollout'), 'updateRollout'] },
+    'rollout.retiring': { actions: withEvent('noteRetiring') },
     'agent.drain': {
       target: '.savingCommand',
       actions: [

@@ -5,9 +5,10 @@ import { createEvent } from '../../domain/events/catalog.ts';
 import { type RecoveryResult } from '../../domain/etcd/membership.ts';
 import { emptyNames } from '../../domain/containers/naming.ts';
 import { retryState } from '../shared/delays.ts';
+import { withEvent } from '../shared/params.ts';
 import { reportError, reportTimeout, reportWriteError, reportWriteTimeout } from '../shared/report.ts';
 import { advice, stable, waiting } from '../shared/labels.ts';
-import { chart, leadershipActions } from './chart.ts';
+import { chart } from './chart.ts';
 import { votersOf, type ClusterContext } from './context.ts';
 import { type Survivors } from './setup.ts';
 
@@ -31,8 +32,12 @@ const killStrandedMembers = {
 export const membership = chart.createStateConfig({
   initial: 'bootstrapping',
   on: {
-    'membership.whole': { target: '.complete', actions: leadershipActions },
+    'membership.whole': { target: '.complete', actions: 'shareLeadership' },
     'quorum.lost': '.quorumLost',
+    'members.listed': { actions: withEvent('noteListed') },
+    'membership.bootstrap': { actions: withEvent('startInitialMembers') },
+    'membership.formationFailed': { actions: withEvent('evictInitialMembers') },
+    'member.start': { actions: withEvent('startJoiningMember') },
   },
   states: {
     bootstrapping: { meta: waiting('the containers to bootstrap etcd', 'Check the missing container.'), always: [recreateEtcd, rebuild] },
@@ -45,7 +50,7 @@ export const membership = chart.createStateConfig({
     repairing: {
       meta: waiting("etcd's member list to match the running containers", advice.retries),
       always: [recreateEtcd, rebuild],
-      on: { 'membership.whole': { target: 'complete', actions: [...leadershipActions, reportComplete] } },
+      on: { 'membership.whole': { target: 'complete', actions: ['shareLeadership', reportComplete] } },
     },
     forcingNewCluster: {
       meta: rebuildingLabel,
@@ -183,7 +188,7 @@ export const membership = chart.createStateConfig({
             id: 'clearNames',
             src: 'clearNames',
             input: ({ context }) => ({ names: emptyNames(context.size) }),
-            onDone: { target: '#cluster.managing.membership.bootstrapping', actions: ['forgetMembers', 'broadcast'] },
+            onDone: { target: '#cluster.managing.membership.bootstrapping', actions: 'forgetMembers' },
             onError: { target: 'retryingClear', actions: reportWriteError('cleared hostnames') },
           },
           after: { storeMs: { target: 'retryingClear', actions: reportWriteTimeout('cleared hostnames') } },

@@ -1,6 +1,6 @@
 /** Actions for Mesos: using or declining offers, and routing status updates to the container actors. */
 import { afterAssignment, assignOffers } from '../../domain/mesos/offer-assignment.ts';
-import { reportOfTask } from '../../domain/containers/container-reports.ts';
+import { reportOfTask, type ContainerReport } from '../../domain/containers/container-reports.ts';
 import { createEvent } from '../../domain/events/catalog.ts';
 import { avoidedAgents, penaltyOf, noteOutcome, agentAvoidedEvent } from '../../domain/mesos/launch-failures.ts';
 import type { PlacementOffer } from '../../domain/mesos/placement.ts';
@@ -9,7 +9,7 @@ import { limits } from '../shared/limits.ts';
 import { reported } from '../shared/report.ts';
 import { containerId, isAgentUnconfirmed, specToLaunch, type On } from './context.ts';
 import { isBeingDrained } from './maintenance.actions.ts';
-import { assignWith, cluster, enqueueWith } from './setup.ts';
+import { assignWith, cluster, enqueueWith, type EnqueueArgs } from './setup.ts';
 
 export const mesosActions = {
   holdOffers: assignWith(({ context }, { offers }: On<'offers.received'>) => ({ heldOffers: [...context.heldOffers, ...offers] })),
@@ -68,27 +68,6 @@ export const mesosActions = {
     }
   }),
 
-  /**
-   * Tracks launch failures per agent. It must run before `noteReport`, because the previous report shows whether the container ever became
-   * a member.
-   */
-  trackLaunchFailures: enqueueWith(({ context, enqueue }, event: On<'container.changed'>) => {
-    const { report } = event;
-    const before = context.reports[report.slot];
-    // A failure to join a cluster that has no leader is not the agent's fault.
-    if (before?.phase === 'joining' && report.phase !== 'member' && context.leader === null) return;
-    // Neither is the failure of a container that runs a rollout's unproven spec.
-    if (isOnTrial(context.rollout, before?.taskId === report.taskId ? { ...before, ...report } : report)) return;
-    const launchFailures = noteOutcome(context.launchFailures, before, report);
-    if (launchFailures === context.launchFailures) return;
-    enqueue.assign({ launchFailures });
-    const known = avoidedAgents(context.launchFailures);
-    for (const agentId of avoidedAgents(launchFailures)) {
-      const trouble = launchFailures[agentId];
-      if (trouble !== undefined && !known.includes(agentId)) enqueue.emit(reported(agentAvoidedEvent(trouble)));
-    }
-  }),
-
   readmitAgents: cluster.enqueueActions(({ context, enqueue }) => {
     const names = avoidedAgents(context.launchFailures).map((agentId) => context.launchFailures[agentId]?.hostname ?? agentId);
     enqueue.assign({ launchFailures: {} });
@@ -128,3 +107,20 @@ export const mesosActions = {
     }
   }),
 };
+
+/** Tracks launch failures per agent. The context has the slot's previous report, which shows whether the container became a member. */
+export function trackLaunchFailures({ context, enqueue }: EnqueueArgs, report: ContainerReport): void {
+  const before = context.reports[report.slot];
+  // A failure to join a cluster that has no leader is not the agent's fault.
+  if (before?.phase === 'joining' && report.phase !== 'member' && context.leader === null) return;
+  // Neither is the failure of a container that runs a rollout's unproven spec.
+  if (isOnTrial(context.rollout, before?.taskId === report.taskId ? { ...before, ...report } : report)) return;
+  const launchFailures = noteOutcome(context.launchFailures, before, report);
+  if (launchFailures === context.launchFailures) return;
+  enqueue.assign({ launchFailures });
+  const known = avoidedAgents(context.launchFailures);
+  for (const agentId of avoidedAgents(launchFailures)) {
+    const trouble = launchFailures[agentId];
+    if (trouble !== undefined && !known.includes(agentId)) enqueue.emit(reported(agentAvoidedEvent(trouble)));
+  }
+}

@@ -1,8 +1,8 @@
 /** A timeout is weak evidence while the daemon or the container waits for the CPU or the disk. */
 import { reportOfTask } from '../../domain/containers/container-reports.ts';
 import { limits } from '../shared/limits.ts';
-import { containerId, type ClusterContext, type On } from './context.ts';
-import { assignWith, enqueueWith } from './setup.ts';
+import { type ClusterContext, type On } from './context.ts';
+import { assignWith } from './setup.ts';
 
 /** Mesos finds an agent unreachable by a timeout too, so that counts only for an agent that cannot share the daemon's load. */
 function isHostLost({ markedGone, unconfirmed, reports, ownAgent }: ClusterContext, taskId: string): boolean {
@@ -19,12 +19,6 @@ export function graceMs(context: ClusterContext, taskId: string): number {
 
 export const overloadActions = {
   noteLoad: assignWith((_, { isOverloaded }: On<'load.changed'>) => ({ isOverloaded })),
-
-  forwardLoad: enqueueWith(({ context, enqueue }, event: On<'load.changed'>) => {
-    for (let slot = 0; slot < context.size; slot += 1) enqueue.sendTo(containerId(slot), event);
-    enqueue.sendTo('failover', event);
-    enqueue.sendTo('rollout', event);
-  }),
 
   noteSlow: assignWith(({ context: { slow, reports } }, { taskId, isSlow }: On<'container.slow'>) => {
     const others = slow.filter((other) => other !== taskId && reportOfTask(reports, other) !== undefined);

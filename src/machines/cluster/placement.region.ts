@@ -1,10 +1,15 @@
 /** Requests offers while a container needs one. */
 import { and, not, or } from 'xstate';
 import { advice, stable, waiting } from '../shared/labels.ts';
+import { withEvent } from '../shared/params.ts';
 import { chart } from './chart.ts';
 
 export const placement = chart.createStateConfig({
   initial: 'allPlaced',
+  on: {
+    'offer.unused': { actions: withEvent('returnOffer') },
+    'offer.rescinded': { actions: { type: 'dropOffers', params: ({ event }) => ({ offerId: event.offerId }) } },
+  },
   states: {
     allPlaced: {
       meta: stable(),

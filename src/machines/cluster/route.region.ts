@@ -2,13 +2,13 @@
 import { createEvent } from '../../domain/events/catalog.ts';
 import { advice, stable, waiting } from '../shared/labels.ts';
 import { withEvent } from '../shared/params.ts';
-import { chart, leadershipActions } from './chart.ts';
+import { chart } from './chart.ts';
 
 export const route = chart.createStateConfig({
   initial: 'closed',
   on: {
-    'service.exposed': { target: '.open', actions: [withEvent('noteRouteOpen'), 'shareRoute', ...leadershipActions] },
-    'service.withdrawn': { target: '.closed', actions: [withEvent('noteRouteClosed'), 'shareRoute', ...leadershipActions] },
+    'service.exposed': { target: '.open', actions: withEvent('noteRoute') },
+    'service.withdrawn': { target: '.closed', actions: withEvent('noteRoute') },
   },
   states: {
     closed: { meta: waiting('the route to Jupyter to open', 'Check what the Jupyter route waits for.', { name: 'route closed' }) },

@@ -2,7 +2,7 @@
 import { nameChanges } from '../../domain/containers/name-changes.ts';
 import { reported } from '../shared/report.ts';
 import { desiredNames, type On } from './context.ts';
-import { assignWith, cluster, enqueueWith } from './setup.ts';
+import { cluster, enqueueWith } from './setup.ts';
 
 export const serviceActions = {
   assignNames: cluster.enqueueActions(({ context, enqueue }) => {
@@ -17,10 +17,6 @@ export const serviceActions = {
   }),
 
   forgetPublished: cluster.assign({ published: {} }),
-
-  noteRouteOpen: assignWith((_, { epoch, taskId }: On<'service.exposed'>) => ({ route: { epoch, container: taskId } })),
-
-  noteRouteClosed: assignWith((_, { epoch }: On<'service.withdrawn'>) => ({ route: { epoch, container: null } })),
 
   /** Closes a route that finished opening after Mesos had removed the framework. */
   closeLateRoute: enqueueWith(({ enqueue }, { taskId }: On<'service.exposed'>) =>

@@ -91,6 +91,10 @@ export const session = chart.createStateConfig({
     },
   },
   on: {
+    'task.changed': { actions: [withEvent('routeTask'), withEvent('trackMarkedGone'), withEvent('dropConfirmedTask')] },
+    'container.doubtful': { actions: withEvent('reconcileTask') },
+    'tasks.unconfirmed': { actions: 'reconcileUnconfirmed' },
+    'agent.failed': { actions: withEvent('reconcileAgentTasks') },
     'session.lost': {
       target: '.subscribing',
       actions: [dropAllOffers, { type: 'report', params: ({ event }) => createEvent('mesos.disconnected', { reason: event.why }) }],

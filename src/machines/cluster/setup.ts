@@ -142,7 +142,7 @@ export const cluster = setup({
   ),
 });
 
-type EnqueueArgs = Parameters<Parameters<typeof cluster.enqueueActions>[0]>[0];
+export type EnqueueArgs = Parameters<Parameters<typeof cluster.enqueueActions>[0]>[0];
 type ActionWith<Params> = (args: unknown, params: Params) => void;
 
 /** `cluster.enqueueActions` for an action that takes params, which XState's own type does not allow. */

@@ -1,13 +1,17 @@
-/** Whether the shared storage is available. */
+/** Whether the shared storage is available, and the etcd snapshots in it. */
 import { createEvent } from '../../domain/events/catalog.ts';
 import { advice, stable, waiting } from '../shared/labels.ts';
-import { chart, leadershipActions } from './chart.ts';
+import { withEvent } from '../shared/params.ts';
+import { chart } from './chart.ts';
 
 export const storage = chart.createStateConfig({
   initial: 'unknown',
   on: {
+    'snapshots.kept': { actions: withEvent('noteSnapshots') },
+    'etcd.snapshot': { actions: withEvent('forwardSnapshotCommand') },
+    'etcd.restore': { actions: withEvent('forwardSnapshotCommand') },
     'storage.changed': [
-      { guard: ({ event }) => event.available, target: '.available', actions: leadershipActions },
+      { guard: ({ event }) => event.available, target: '.available', actions: 'shareLeadership' },
       {
         target: '.unavailable',
         actions: { type: 'report', params: ({ event }) => createEvent('storage.unavailable', { reason: event.why }) },
