@@ -59,10 +59,11 @@ import {
   defineSaveCommandsActor,
 } from './actors/store.actors.ts';
 import { SurvivorChoice } from './actors/survivor-choice.ts';
+import type { LoadCounters } from './domain/monitoring/host-load.ts';
 import { certificatesMachine } from './machines/containers/certificates.machine.ts';
 import { clusterMachine } from './machines/cluster/cluster.machine.ts';
 import { containerMachine } from './machines/containers/container.machine.ts';
-import { stretchedDelays } from './machines/shared/delays.ts';
+import { stretchWhile, withStretchedDelays } from './machines/monitoring/overload.ts';
 import { evacuationMachine } from './machines/kernels/evacuation.machine.ts';
 import { failoverMachine } from './machines/failover/failover.machine.ts';
 import { jobsMachine } from './machines/jobs/jobs.machine.ts';
@@ -75,13 +76,13 @@ import { rolloutMachine } from './machines/changes/rollout.machine.ts';
 import { rosterMachine } from './machines/kernels/roster.machine.ts';
 import { snapshotsMachine } from './machines/etcd/snapshots.machine.ts';
 import { storageMachine } from './machines/storage/storage.machine.ts';
-import type { HostLoad } from './ports/host-load.ts';
 import type { JobStore } from './ports/job-store.ts';
 import type { Ports } from './ports/ports.ts';
 
+export { isHostOverloaded } from './machines/monitoring/overload.ts';
 export { createDiskGuard, diskCheckEveryMs } from './machines/cluster/disk-guard.ts';
 
-export interface CompositionOptions extends HostLoad {
+export interface CompositionOptions {
   readonly task: TaskTemplate;
   readonly tuning: EtcdTuning;
   readonly jobs: JobStore;
@@ -93,6 +94,9 @@ export interface CompositionOptions extends HostLoad {
   readonly pause: Pause;
   /** Milliseconds since the epoch, on the same clock. */
   readonly now: () => number;
+  readonly readLoad: () => LoadCounters;
+  /** `isHostOverloaded` of the running chart. */
+  readonly isOverloaded: () => boolean;
   /** Whether a daemon whose lease expires during an overload tries to acquire it again, instead of exiting. */
   readonly mayRegainLease: boolean;
   /** Called when the initial members of a new etcd cluster have their data. */
@@ -102,8 +106,8 @@ export interface CompositionOptions extends HostLoad {
 /** The cluster's statechart with all of its children, ready for `createActor`. */
 export function composeCluster(ports: Ports, options: CompositionOptions) {
   const { task, tuning, jobs, preferredJobHost, random = () => 1, pause, now, onEtcdSeeded } = options;
-  const { readLoad, slowdown, mayRegainLease } = options;
-  const { stretch } = slowdown;
+  const { readLoad, isOverloaded, mayRegainLease } = options;
+  const stretch = stretchWhile(isOverloaded);
   const rosterVersions = new RosterVersions(withOrderedWrites(ports.store));
   const earlyFence = new EarlyFence({ ...ports, store: rosterVersions.store }, pause);
   const { store, scheduler, etcd, shell } = fenced(earlyFence.ports);
@@ -111,14 +115,10 @@ export function composeCluster(ports: Ports, options: CompositionOptions) {
   const polled: Ports['etcd'] = { ...etcd, statuses: (nodes, timeoutMs, isEnough) => etcd.statuses(nodes, stretch(timeoutMs), isEnough) };
   const survivor = new SurvivorChoice();
   const origin = new EtcdOrigin(onEtcdSeeded);
-  return clusterMachine.provide({
-    delays: stretchedDelays(clusterMachine, stretch, ['awaitReportsMs', 'publishNamesMs', 'rebuildMs', 'storeMs']),
+  const machine = clusterMachine.provide({
     actors: {
-      ...defineDaemonLeaseActors(store, () => mayRegainLease && slowdown.factor > 1),
-      load: loadMachine.provide({
-        actors: { watchPressure: defineWatchPressureActor(readLoad, pause) },
-        actions: { stretchTimeouts: (_, factor) => void (slowdown.factor = factor) },
-      }),
+      ...defineDaemonLeaseActors(store, () => mayRegainLease && isOverloaded()),
+      load: loadMachine.provide({ actors: { watchPressure: defineWatchPressureActor(readLoad, pause) } }),
       fenceLostLeader: defineFenceLostLeaderActor(earlyFence),
       loadCluster: defineLoadClusterActor(store),
       saveFrameworkId: defineSaveFrameworkIdActor(store),
@@ -131,7 +131,6 @@ export function composeCluster(ports: Ports, options: CompositionOptions) {
       recoverEtcd: defineRecoverActor(polled, shell, survivor),
       transferLeadership: defineTransferLeadershipActor(etcd),
       container: containerMachine.provide({
-        delays: stretchedDelays(containerMachine, stretch, ['provisionMs', 'retryMs', 'startEtcdMs', 'storeMs']),
         actors: {
           recordIntent: defineRecordIntentActor(store),
           launch: defineLaunchActor(scheduler, task),
@@ -139,7 +138,6 @@ export function composeCluster(ports: Ports, options: CompositionOptions) {
           provision: defineProvisionActor(shell),
           startEtcd: defineStartEtcdActor(shell, task, tuning, origin),
           nodeWatch: nodeWatchMachine.provide({
-            delays: stretchedDelays(nodeWatchMachine, stretch, ['healthCheckRetryMs', 'healthCheckTimeoutMs']),
             actors: { followReports: defineFollowReportsActor(shell), checkHealth: defineHealthCheckActor(shell) },
           }),
           cleanUp: defineCleanUpActor(shell, etcd, store),
@@ -147,20 +145,15 @@ export function composeCluster(ports: Ports, options: CompositionOptions) {
       }),
       mesosSession: mesosSessionMachine.provide({
         actors: { subscription: defineSubscriptionActor(scheduler) },
-        delays: {
-          ...stretchedDelays(mesosSessionMachine, stretch, ['subscribeMs']),
-          backoff: ({ context }) => subscribePauseMs(context.failures, random()),
-        },
+        delays: { backoff: ({ context }) => subscribePauseMs(context.failures, random()) },
       }),
       leaderWatch: leaderWatchMachine.provide({
-        delays: stretchedDelays(leaderWatchMachine, stretch, ['electingPollMs', 'electingReadMs', 'settledPollMs', 'settledReadMs']),
         actors: {
           readStatuses: defineReadStatusesActor(toleratingSlowFollowers(polled), (ms, signal) => pause(stretch(ms), signal)),
           callElection: defineCallElectionActor(etcd),
         },
       }),
       membership: membershipMachine.provide({
-        delays: stretchedDelays(membershipMachine, stretch, ['membershipCallMs', 'membershipWaitMs']),
         actors: {
           listMembers: defineListMembersActor(members),
           addLearner: defineAddLearnerActor(members),
@@ -169,15 +162,6 @@ export function composeCluster(ports: Ports, options: CompositionOptions) {
         },
       }),
       failover: failoverMachine.provide({
-        delays: stretchedDelays(failoverMachine, stretch, [
-          'grantLeaseMs',
-          'jupyterProbeEveryMs',
-          'jupyterProbeMs',
-          'retryMs',
-          'startJupyterMs',
-          'stopJupyterMs',
-          'storeMs',
-        ]),
         actors: {
           closeRoute: defineCloseRouteActor(store),
           openRoute: defineOpenRouteActor(store),
@@ -194,19 +178,10 @@ export function composeCluster(ports: Ports, options: CompositionOptions) {
         },
       }),
       roster: rosterMachine.provide({ actors: { sendRoster: defineSendRosterActor(shell, rosterVersions) } }),
-      jobs: jobsMachine.provide({
-        delays: stretchedDelays(jobsMachine, stretch, ['jobStepMs']),
-        actors: defineJobActors(jobs, store, pause, preferredJobHost),
-      }),
+      jobs: jobsMachine.provide({ actors: defineJobActors(jobs, store, pause, preferredJobHost) }),
       evacuation: evacuationMachine.provide({ actors: defineEvacuationActors(shell) }),
-      rollout: rolloutMachine.provide({
-        delays: stretchedDelays(rolloutMachine, stretch, ['retryMs', 'rolloutBlockedMs', 'rolloutCheckMs', 'rolloutStepMs']),
-        actors: defineRolloutActors(store, shell),
-      }),
-      storage: storageMachine.provide({
-        delays: stretchedDelays(storageMachine, stretch, ['storageProbeEveryMs', 'storageProbeMs']),
-        actors: { probeStorage: defineProbeStorageActor(shell) },
-      }),
+      rollout: rolloutMachine.provide({ actors: defineRolloutActors(store, shell) }),
+      storage: storageMachine.provide({ actors: { probeStorage: defineProbeStorageActor(shell) } }),
       snapshots: snapshotsMachine.provide({
         actors: {
           listSnapshots: defineListSnapshotsActor(shell, now),
@@ -216,4 +191,5 @@ export function composeCluster(ports: Ports, options: CompositionOptions) {
       }),
     },
   });
+  return withStretchedDelays(machine, stretch);
 }

@@ -1,7 +1,6 @@
 /** Opens the daemon's connections to the infra etcd, Mesos and the containers, and loads its secrets. */
 import { openEtcdAuthority, type EtcdAuthority } from '../adapters/etcd/authority.ts';
 import { createEtcdCluster } from '../adapters/etcd/cluster.ts';
-import { readLoadCounters } from '../adapters/load-counters.ts';
 import { readMesosAccess } from '../adapters/mesos/access.ts';
 import { createMesosScheduler } from '../adapters/mesos/scheduler.ts';
 import { openAuthority, type Authority } from '../adapters/ssh/authority.ts';
@@ -10,9 +9,7 @@ import { createClusterStore } from '../adapters/store/cluster-store.ts';
 import { infraEtcdFrom } from '../adapters/store/infra-etcd.ts';
 import { snapshotKey } from '../adapters/store/key-file.ts';
 import { identityKeyOf } from '../adapters/store/login-key.ts';
-import { Slowdown } from '../domain/monitoring/host-load.ts';
 import type { ClusterContext } from '../machines/cluster/context.ts';
-import type { HostLoad } from '../ports/host-load.ts';
 import { egressInEffect, type DaemonSettings } from './settings.ts';
 import { openTokens, type Secrets, type Tokens } from './tokens.ts';
 import { createUserSecrets, type UserSecrets } from './user-secrets.ts';
@@ -27,7 +24,7 @@ const firstLeaseSeconds = 8;
 /** Without a standby, no daemon waits for the lease, so one that an overload has cost is replaced by a longer one. */
 const longLeaseSeconds = 60;
 
-export interface Adapters extends HostLoad {
+export interface Adapters {
   readonly store: ReturnType<typeof createClusterStore>;
   readonly shell: ReturnType<typeof createNodeShell>;
   readonly etcd: ReturnType<typeof createEtcdCluster>;
@@ -43,13 +40,10 @@ export interface Adapters extends HostLoad {
 
 export async function openAdapters(settings: DaemonSettings, context: () => Pick<ClusterContext, 'names' | 'commands'>): Promise<Adapters> {
   const { name: clusterName, keyFile } = settings;
-  const slowdown = new Slowdown();
-  const { stretch } = slowdown;
   const store = createClusterStore({
     endpoints: infraEtcdFrom(settings.infraEtcd, settings),
     clusterName,
     keyFile,
-    stretch,
     hasLogins: settings.logins === true,
     ...(settings.standbys > 0
       ? { leaseTtlSeconds: shortLeaseSeconds, firstTtlSeconds: firstLeaseSeconds }
@@ -64,7 +58,6 @@ export async function openAdapters(settings: DaemonSettings, context: () => Pick
   const userSecrets = createUserSecrets(store, tokens);
   const shell = createNodeShell({
     clusterName,
-    stretch,
     names: () => context().names,
     egress: () => egressInEffect(settings, context().commands),
     isRouted: settings.egressMode === 'routed',
@@ -102,10 +95,8 @@ export async function openAdapters(settings: DaemonSettings, context: () => Pick
   return {
     store,
     shell,
-    etcd: createEtcdCluster(etcdAuthority, stretch),
+    etcd: createEtcdCluster(etcdAuthority),
     scheduler,
-    slowdown,
-    readLoad: readLoadCounters,
     authority,
     etcdAuthority,
     secrets,

@@ -1,13 +1,16 @@
 /** Provides the cluster statechart with the real adapters and the settings. */
 import { setTimeout as delay } from 'node:timers/promises';
 import { createActor, type Actor, type ActorOptions } from 'xstate';
+import { readLoadCounters } from '../adapters/load-counters.ts';
 import { createJobStore } from '../adapters/ssh/jobs.ts';
+import { stretchAdapterTimeouts } from '../adapters/timeouts.ts';
 import { hasCode } from '../api/errors.ts';
 import { composeCluster } from '../composition.ts';
 import { electionTimes } from '../domain/etcd/election-times.ts';
 import { externalMesosMemoryMib } from '../domain/settings.ts';
 import type { EtcdRestore } from '../domain/etcd/snapshots.ts';
 import type { clusterMachine } from '../machines/cluster/cluster.machine.ts';
+import { isHostOverloaded, stretchWhile } from '../machines/monitoring/overload.ts';
 import type { Adapters } from './adapters.ts';
 import type { Sightings } from './history/sightings.ts';
 import type { DaemonSettings } from './settings.ts';
@@ -36,6 +39,7 @@ export function createClusterActor(settings: DaemonSettings, adapters: Adapters,
   const { store, scheduler, etcd, shell, authority, tokens, userSecrets } = adapters;
   let isAnnounced = false;
   const need = { cpusMillis: Math.round(settings.cpus * 1000), memMillis: (settings.mem ?? externalMesosMemoryMib) * 1000 };
+  const isOverloaded = (): boolean => isHostOverloaded(actor.getSnapshot());
   const machine = composeCluster(
     {
       store: {
@@ -72,10 +76,10 @@ export function createClusterActor(settings: DaemonSettings, adapters: Adapters,
         const atMs = Date.now();
         hooks.onEtcdRestored({ ...seed, atMs, ageMs: seed.snapshot === null ? 0 : Math.max(0, atMs - Date.parse(seed.snapshot.takenAt)) });
       },
-      jobs: createJobStore(shell.askJobs, store, adapters.slowdown.stretch),
+      jobs: createJobStore(shell.askJobs, store),
       preferredJobHost: () => (settings.keepsJobsWithJupyter === true ? actor.getSnapshot().context.route.container : null),
-      readLoad: adapters.readLoad,
-      slowdown: adapters.slowdown,
+      readLoad: readLoadCounters,
+      isOverloaded,
       mayRegainLease: settings.mayRegainLease === true,
       random: Math.random,
       now: Date.now,
@@ -95,5 +99,6 @@ export function createClusterActor(settings: DaemonSettings, adapters: Adapters,
     },
     inspect: hooks.inspect,
   });
+  stretchAdapterTimeouts(stretchWhile(isOverloaded));
   return actor;
 }

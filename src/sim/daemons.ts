@@ -1,11 +1,11 @@
 /** Simulated daemon processes. They run the real statecharts, can be killed or frozen at any step, and can run concurrently. */
 import { createActor, type Actor, type EventFromLogic, type InspectionEvent } from 'xstate';
-import { composeCluster } from '../composition.ts';
+import { composeCluster, isHostOverloaded } from '../composition.ts';
 import { createEvent, type RegentEvent } from '../domain/events/catalog.ts';
 import type { KernelPlacement } from '../domain/jupyter/kernels.ts';
 import type { OnQuorumLoss } from '../domain/etcd/quorum-recovery.ts';
 import type { ContainerSpec } from '../domain/containers/container-spec.ts';
-import { Slowdown, type LoadCounters } from '../domain/monitoring/host-load.ts';
+import type { LoadCounters } from '../domain/monitoring/host-load.ts';
 import type { JobStore } from '../ports/job-store.ts';
 import type { Ports } from '../ports/ports.ts';
 import type { Network, Place } from './network.ts';
@@ -95,7 +95,7 @@ export class SimDaemons {
       jobs: this.#rules.jobs(place),
       pause: (ms) => new Promise((resolve) => clock.setTimeout(() => resolve(null), ms)),
       readLoad: this.#rules.readLoad,
-      slowdown: new Slowdown(),
+      isOverloaded: () => isHostOverloaded(actor.getSnapshot()),
       mayRegainLease: true,
       now: () => this.#clock.now(),
     });

@@ -4,8 +4,8 @@ import { RegentError } from '../../domain/errors.ts';
 import type { MemberStatus } from '../../domain/etcd/leadership.ts';
 import { clientUrlOf, type ListedMember } from '../../domain/etcd/membership.ts';
 import { servingLeaseKey } from '../../domain/jupyter/serving-lease.ts';
-import { unstretched } from '../../domain/monitoring/host-load.ts';
 import type { EtcdCluster, EtcdEndpoint } from '../../ports/etcd-cluster.ts';
+import { stretch } from '../timeouts.ts';
 import type { EtcdAuthority } from './authority.ts';
 import { EtcdClients } from './clients.ts';
 import { callElection, peerView } from './peer.ts';
@@ -23,7 +23,7 @@ const retryableErrors = /unhealthy cluster|can only promote|too many learner|not
 
 const next = 'Check that the containers are running: `./regent status`.';
 
-export function createEtcdCluster(members: Pick<EtcdAuthority, 'issueClient'>, stretch = unstretched): EtcdCluster {
+export function createEtcdCluster(members: Pick<EtcdAuthority, 'issueClient'>): EtcdCluster {
   const clients = new EtcdClients(members);
   const statusClient = new StatusClient(clients.access);
 

@@ -4,8 +4,8 @@ import { connect as connectSocket, type Socket } from 'node:net';
 import { StringDecoder } from 'node:string_decoder';
 import { Client, type ClientChannel } from 'ssh2';
 import { RegentError, errorMessageOf } from '../../domain/errors.ts';
-import { unstretched, type Stretch } from '../../domain/monitoring/host-load.ts';
 import { createLines } from '../lines.ts';
+import { stretch } from '../timeouts.ts';
 
 export interface SshResult {
   readonly exitCode: number;
@@ -21,8 +21,6 @@ export interface SshOptions {
   readonly privateKeys: readonly string[];
   /** The expected host key. `null` accepts any key, which the caller then pins. */
   readonly fingerprint: string | null;
-  /** Applies to the timeouts of the handshake and of keepalives. */
-  readonly stretch?: Stretch;
 }
 
 export interface SshConnection {
@@ -70,7 +68,7 @@ function openSocket({ host, port }: SshOptions): Socket {
 }
 
 /** Closes a connection whose peer answers no keepalive. It counts checks, not time, so a pause of this process does not count. */
-function closeWhenSilent(socket: Socket, stretch: Stretch): void {
+function closeWhenSilent(socket: Socket): void {
   let [bytesRead, silentMs] = [0, 0];
   const timer = setInterval(() => {
     silentMs = socket.bytesRead === bytesRead ? silentMs + keepaliveMs : 0;
@@ -83,7 +81,6 @@ function closeWhenSilent(socket: Socket, stretch: Stretch): void {
 /** Connects within 4 s or rejects. */
 export function connect(options: SshOptions): Promise<SshConnection> {
   return new Promise((resolve, reject) => {
-    const { stretch = unstretched } = options;
     const client = new Client();
     const socket = openSocket(options);
     const listeners: ((why: string) => void)[] = [];
@@ -97,7 +94,7 @@ export function connect(options: SshOptions): Promise<SshConnection> {
     };
     client.on('ready', () => {
       isOpen = true;
-      closeWhenSilent(socket, stretch);
+      closeWhenSilent(socket);
       resolve(connection);
     });
     client.on('error', (error) => {

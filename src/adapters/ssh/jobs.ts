@@ -7,8 +7,8 @@ import { Ledger, damagedLedger, excessOf, parseJob, type LedgerMark } from '../.
 import type { ClusterStore } from '../../ports/cluster-store.ts';
 import type { JobStore } from '../../ports/job-store.ts';
 import type { Node } from '../../ports/node-shell.ts';
-import { unstretched } from '../../domain/monitoring/host-load.ts';
 import { isRecord, tryJson } from '../../util/json.ts';
+import { stretch } from '../timeouts.ts';
 import { printable } from './output.ts';
 import type { ConnectionPool } from './pool.ts';
 
@@ -56,7 +56,7 @@ export function jobCommands(pool: ConnectionPool): { askJobs: AskJobs } {
   };
 }
 
-export function createJobStore(ask: AskJobs, secrets: Pick<ClusterStore, 'secret' | 'replaceSecret'>, stretch = unstretched): JobStore {
+export function createJobStore(ask: AskJobs, secrets: Pick<ClusterStore, 'secret' | 'replaceSecret'>): JobStore {
   return {
     nowMs: Date.now,
     read: (node, signal) => readLedger((offset) => ask(node, { op: 'read', offset }, signal)),

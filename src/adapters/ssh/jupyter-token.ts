@@ -2,8 +2,8 @@
 import { request } from 'undici';
 import { RegentError } from '../../domain/errors.ts';
 import { jupyterPort } from '../../domain/jupyter/jupyter-route.ts';
-import { unstretched, type Stretch } from '../../domain/monitoring/host-load.ts';
 import type { Node } from '../../ports/node-shell.ts';
+import { stretch } from '../timeouts.ts';
 import type { Credentials } from './credentials.ts';
 import { controlSocket, type JupyterOptions } from './jupyter-config.ts';
 import type { ConnectionPool } from './pool.ts';
@@ -12,9 +12,7 @@ import type { ConnectionPool } from './pool.ts';
 const probeTimeoutMs = 2_000;
 const probeDeadlineMs = 2_500;
 
-interface ProbeOptions extends JupyterOptions {
-  readonly stretch?: Stretch;
-}
+interface ProbeOptions extends JupyterOptions {}
 
 /** These commands also work on a container that this daemon has not provisioned. */
 export interface TokenCommands {
@@ -70,7 +68,7 @@ export function tokenCommands(
  * while one starts or exits.
  */
 async function httpStatus(address: string, options: ProbeOptions): Promise<number | null> {
-  const { jupyterToken: token, baseUrl = '/', stretch = unstretched } = options;
+  const { jupyterToken: token, baseUrl = '/' } = options;
   const timeoutMs = stretch(probeTimeoutMs);
   try {
     const { statusCode, body } = await request(`http://${address}:${jupyterPort}${baseUrl}api/me`, {

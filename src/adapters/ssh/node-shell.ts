@@ -1,6 +1,5 @@
 /** Assembles the SSH implementation of `NodeShell`. */
 import { fence } from '../../domain/fence.ts';
-import type { Stretch } from '../../domain/monitoring/host-load.ts';
 import type { DaemonReport } from '../../domain/jupyter/daemon-report.ts';
 import { environmentFileOf, type UserSecret } from '../../domain/secrets/user-secrets.ts';
 import type { Node, NodeShell } from '../../ports/node-shell.ts';
@@ -21,7 +20,6 @@ import { createTrust, revocationFile, type TrustOptions } from './trust.ts';
 
 export interface NodeShellOptions extends TrustOptions, CredentialOptions, JupyterOptions, HealthOptions, EgressOptions {
   readonly port?: number;
-  readonly stretch?: Stretch;
   /** Returns the users' secrets for each installation. Default: none. */
   readonly userSecrets?: () => readonly UserSecret[];
 }
@@ -38,7 +36,7 @@ interface FileCommands {
 }
 
 export function createNodeShell(options: NodeShellOptions): NodeShell & TokenCommands & FileCommands & { askJobs: AskJobs } {
-  const pool = new ConnectionPool(options.authority, options.port, options.stretch);
+  const pool = new ConnectionPool(options.authority, options.port);
   const trust = createTrust(options);
   const credentials = createCredentials(pool, trust, options, (node) => [
     ...jupyterConfigFiles(node, options),

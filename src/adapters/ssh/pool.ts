@@ -2,8 +2,8 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { RegentError } from '../../domain/errors.ts';
 import { isOtherTask } from '../../domain/mesos/task-id.ts';
-import { unstretched, type Stretch } from '../../domain/monitoring/host-load.ts';
 import type { Node } from '../../ports/node-shell.ts';
+import { stretch } from '../timeouts.ts';
 import type { Authority } from './authority.ts';
 import { connect, type SshConnection } from './connection.ts';
 import { lastLine } from './output.ts';
@@ -18,10 +18,8 @@ export class ConnectionPool {
   readonly #fingerprints = new Map<string, string>();
   readonly #authority: Pick<Authority, 'daemonKeys'>;
   readonly #port: number;
-  readonly #stretch: Stretch;
 
-  constructor(authority: Pick<Authority, 'daemonKeys'>, port = 22, stretch = unstretched) {
-    this.#stretch = stretch;
+  constructor(authority: Pick<Authority, 'daemonKeys'>, port = 22) {
     this.#authority = authority;
     this.#port = port;
   }
@@ -81,8 +79,7 @@ export class ConnectionPool {
       username: 'root',
       privateKeys: this.#authority.daemonKeys.map(({ privateKey }) => privateKey),
       fingerprint,
-      stretch: this.#stretch,
-    }).then((connection) => (fingerprint === null ? identified(connection, node, this.#stretch(identifyMs)) : connection));
+    }).then((connection) => (fingerprint === null ? identified(connection, node, stretch(identifyMs)) : connection));
     this.#connections.set(key, opened);
     const drop = (): void => {
       if (this.#connections.get(key) === opened) this.#connections.delete(key);

@@ -1,7 +1,7 @@
 /** What the parts of the cluster store share: the client, the key layout and the last known values. */
 import { createEtcdJsonClient, type Compare, type EtcdJsonClient, type EtcdServers, type KeyValue } from '../clients/etcd-json.ts';
 import { storedRouteKey } from '../../domain/jupyter/jupyter-route.ts';
-import type { Stretch } from '../../domain/monitoring/host-load.ts';
+import { stretch } from '../timeouts.ts';
 import { storeFailure } from './failure.ts';
 import { ensureKeyFile, readKeyFile, type SealingKey } from './key-file.ts';
 import { Mirror } from './mirror.ts';
@@ -17,15 +17,13 @@ export interface ClusterStoreOptions {
   readonly firstTtlSeconds?: number;
   /** The time to live of a lease that replaces an expired one. Default: `firstTtlSeconds`. */
   readonly regainedTtlSeconds?: number;
-  /** Applies to the timeouts of requests. */
-  readonly stretch?: Stretch;
   /** Never creates or migrates the key file or a secret: a daemon of an earlier release may be using them. */
   readonly readOnly?: boolean;
   /** The daemon that becomes active records this in the store's format. */
   readonly hasLogins?: boolean;
 }
 
-export interface StoreConnection extends Required<Omit<ClusterStoreOptions, 'stretch'>> {
+export interface StoreConnection extends Required<ClusterStoreOptions> {
   readonly etcd: EtcdJsonClient;
   readonly prefix: string;
   readonly key: Readonly<
@@ -61,7 +59,7 @@ export function connect(options: ClusterStoreOptions): StoreConnection {
     gateways: `${prefix}gateway/`,
     secrets: `${prefix}secrets/`,
   };
-  const etcd = createEtcdJsonClient(endpoints, undefined, undefined, options.stretch);
+  const etcd = createEtcdJsonClient(endpoints, undefined, undefined, stretch);
   const unreachable = (error: unknown): never => {
     throw storeFailure(endpoints, error);
   };

@@ -55,11 +55,3 @@ export function pressureOf(readings: readonly LoadCounters[]): Pressure | null {
 
 /** Returns the length that a timeout has under the present load. */
 export type Stretch = (ms: number) => number;
-export const unstretched: Stretch = (ms) => ms;
-
-/** The factor by which timeouts and poll intervals are stretched. The `load` statechart sets it, and actors and adapters read it. */
-export class Slowdown {
-  factor = 1;
-
-  readonly stretch: Stretch = (ms) => ms * this.factor;
-}

@@ -16,11 +16,9 @@ import { callbackSlot } from '../shared/slots.ts';
 const normalLabel = stable({ name: 'load is normal' });
 
 export const loadMachine = setup({
-  types: { events: {} as PressureMeasured, meta: {} as StateMeta },
+  types: { events: {} as PressureMeasured, meta: {} as StateMeta, tags: {} as 'overloaded' },
   actors: { watchPressure: callbackSlot<{ everyMs: number }>('watchPressure') },
   actions: {
-    /** The composition applies the factor to the other statecharts' delays and to the adapters. */
-    stretchTimeouts: (_args, _factor: number) => undefined,
     notify: sendParent((_, isOverloaded: boolean): LoadChanged => ({ type: 'load.changed', isOverloaded })),
     report: sendParent((_, event: RegentEvent) => reported(event)),
     warn: sendParent((_, { resource, waitMsPerS }: Pressure) => reported(createEvent('host.overloaded', { resource, waitMsPerS }))),
@@ -43,14 +41,9 @@ export const loadMachine = setup({
     },
     overloaded: {
       meta: waiting("the load on the daemon's host to fall", "Reduce the host's CPU or disk load.", { name: 'host overloaded' }),
-      entry: [
-        { type: 'stretchTimeouts', params: limits.overloadStretch },
-        { type: 'notify', params: true },
-      ],
-      exit: [
-        { type: 'stretchTimeouts', params: 1 },
-        { type: 'notify', params: false },
-      ],
+      tags: 'overloaded',
+      entry: { type: 'notify', params: true },
+      exit: { type: 'notify', params: false },
       initial: 'awaitingRelief',
       states: {
         awaitingRelief: {

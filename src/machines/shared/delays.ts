@@ -1,9 +1,6 @@
 /** The named delays of the statecharts, and the state that retries after one. */
-import type { AnyStateMachine } from 'xstate';
-import type { Stretch } from '../../domain/monitoring/host-load.ts';
 import type { StateMeta } from './labels.ts';
 import { limits } from './limits.ts';
-import { required } from './params.ts';
 
 type DelayName = Extract<keyof typeof limits, `${string}Ms`>;
 
@@ -22,21 +19,4 @@ export function retryState<const Transition, Delay extends DelayName = 'retryMs'
   delay?: Delay,
 ): { meta?: StateMeta; after: Record<NoInfer<Delay>, NoInfer<Transition>> } {
   return { ...(meta && { meta }), after: { [delay ?? 'retryMs']: transition } as Record<Delay, Transition> };
-}
-
-/**
- * Replacements for some of a statechart's delays, which pass through `stretch` each time that they start. A fencing delay must not be among
- * them: it follows from the lease alone.
- */
-export function stretchedDelays<Name extends string>(
-  { implementations }: AnyStateMachine,
-  stretch: Stretch,
-  names: readonly Name[],
-): Record<Name, (args: unknown) => number> {
-  const delays = implementations.delays as Record<Name, number | ((args: unknown) => number)>;
-  const stretched = (name: Name) => {
-    const delay: number | ((args: unknown) => number) = required(delays[name], `the delay ${name}`);
-    return (args: unknown): number => stretch(typeof delay === 'number' ? delay : delay(args));
-  };
-  return Object.fromEntries(names.map((name) => [name, stretched(name)])) as Record<Name, (args: unknown) => number>;
 }

@@ -14,11 +14,12 @@ describeStatechart(loadMachine, {
     'severe pressure begins an overload, any pressure prolongs it, and the cluster is notified of each change': () => {
       let untilMs = 0;
       let wasOverloaded = false;
-      return ({ move, atMs, told }) => {
+      return ({ move, atMs, told, to }) => {
         if (move?.kind === 'event' && (wasOverloaded || move.event['isSevere'] === true)) untilMs = atMs + limits.overloadHoldMs;
         const isOverloaded = atMs < untilMs;
         const changes = told.filter(({ type }) => type === 'load.changed');
         assert.deepEqual(changes, isOverloaded === wasOverloaded ? [] : [{ type: 'load.changed', isOverloaded }]);
+        assert.equal(to.hasTag('overloaded'), isOverloaded);
         wasOverloaded = isOverloaded;
       };
     },

@@ -5,6 +5,7 @@ import { test, type TestContext } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
 import ssh2, { type ClientCallback, type Client } from 'ssh2';
 import { connect } from '../../../../src/adapters/ssh/connection.ts';
+import { stretchAdapterTimeouts } from '../../../../src/adapters/timeouts.ts';
 import { holdTimers } from '../../../contract/virtual-timers.ts';
 import { until, within } from '../../../support/deadline.ts';
 import { exit, isClosed, keyPair, ScriptedServer } from './scripted-server.ts';
@@ -246,12 +247,16 @@ test('a silent peer is dropped after 8 s, or later while timeouts are stretched'
   const { port } = await ScriptedServer.start(t);
   const connects = t.mock.method(Socket.prototype, 'connect');
   t.mock.timers.enable({ apis: ['setInterval'] });
+  t.after(() => stretchAdapterTimeouts(undefined));
   const options = { host: '127.0.0.1', port, username: 'root', privateKeys: [keyPair.privateKey], fingerprint: null };
-  await Promise.all([connect(options), connect({ ...options, stretch: (ms) => 10 * ms })]);
   // No response can arrive while this synchronous code runs.
-  const droppedAfter = (seconds: number) => {
+  const isDroppedAfter = (seconds: number) => {
     for (let k = 0; k < seconds; k += 1) t.mock.timers.tick(1_000);
-    return connects.mock.calls.map(({ result }) => result?.destroyed).join();
+    return connects.mock.calls.at(-1).result.destroyed;
   };
-  assert.deepEqual([7, 1, 53, 1].map(droppedAfter), ['false,false', 'true,false', 'true,false', 'true,true']);
+  await connect(options);
+  assert.deepEqual([7, 1].map(isDroppedAfter), [false, true]);
+  stretchAdapterTimeouts((ms) => 10 * ms);
+  await connect(options);
+  assert.deepEqual([61, 1].map(isDroppedAfter), [false, true]);
 });

@@ -3,6 +3,7 @@ import { createServer } from 'node:http';
 import { test } from 'node:test';
 import { Agent, Client, MockAgent, setGlobalDispatcher } from 'undici';
 import { tokenCommands } from '../../../../src/adapters/ssh/jupyter-token.ts';
+import { stretchAdapterTimeouts } from '../../../../src/adapters/timeouts.ts';
 import { listening } from '../../../contract/servers.ts';
 import { node, scriptedPool, signal } from './scripted-pool.ts';
 
@@ -59,13 +60,16 @@ test('login checks share one connection, even if the response is large', async (
   assert.deepEqual([await checkLogin(node, signal), await checkLogin(node, signal), connections], [200, 200, 1]);
 });
 
-test("a login check's timeout follows the host's load", async () => {
+test("a login check's timeout follows the host's load", async (t) => {
   const agent = new MockAgent();
   agent.disableNetConnect();
   setGlobalDispatcher(agent);
   agent.get(`http://${node.address}:8888`).intercept({ path: '/api/me' }).reply(200).delay(300).times(2);
   const { pool, credentials } = scriptedPool({});
-  const check = (timeoutMs: number): Promise<number | null> =>
-    tokenCommands(pool, credentials, { jupyterToken: 'new', cookieSecret: '', stretch: () => timeoutMs }).checkLogin(node, signal);
+  const check = (timeoutMs: number): Promise<number | null> => {
+    stretchAdapterTimeouts(() => timeoutMs);
+    return tokenCommands(pool, credentials, { jupyterToken: 'new', cookieSecret: '' }).checkLogin(node, signal);
+  };
+  t.after(() => stretchAdapterTimeouts(undefined));
   assert.deepEqual([await check(1), await check(60_000)], [null, 200]);
 });
