@@ -1,12 +1,12 @@
 /** The composition root: wires actors built from ports into the statecharts. The daemon and the simulator share it. */
-import { defineAwaitEarlyFenceActor, defineFenceLostLeaderActor, EarlyFence } from './actors/early-fence.ts';
+import { defineFenceLostLeaderActor, EarlyFence } from './actors/early-fence.ts';
 import { EtcdOrigin, type SeedListener } from './actors/etcd-origin.ts';
+import { defineFailoverActors } from './actors/failover.actors.ts';
 import { fenced } from './actors/fence.ts';
 import { withOrderedWrites, listedAfterChanges } from './actors/ordered-calls.ts';
 import {
   defineAddLearnerActor,
   defineCallElectionActor,
-  defineGrantLeaseActor,
   defineTransferLeadershipActor,
   defineListMembersActor,
   definePromoteMemberActor,
@@ -27,10 +27,8 @@ import {
 } from './actors/mesos.actors.ts';
 import {
   defineCleanUpActor,
-  defineDiagnoseJupyterActor,
   defineFollowReportsActor,
   defineListSnapshotsActor,
-  defineProbeJupyterActor,
   defineProbeStorageActor,
   defineProvisionActor,
   definePublishNamesActor,
@@ -38,22 +36,15 @@ import {
   defineRestoreSnapshotActor,
   defineSaveSnapshotActor,
   defineStartEtcdActor,
-  defineStartJupyterActor,
-  defineStopJupyterActor,
   defineHealthCheckActor,
   type EtcdTuning,
 } from './actors/node.actors.ts';
-import { defineProbeFollowerActor } from './actors/probe-follower.actor.ts';
 import { defineRolloutActors } from './actors/rollout.actors.ts';
 import { toleratingSlowFollowers } from './actors/slow-followers.ts';
 import {
   defineDaemonLeaseActors,
-  defineCloseRouteActor,
   defineClearNamesActor,
-  defineAwaitGatewaysActor,
   defineLoadClusterActor,
-  defineOpenRouteActor,
-  defineReadRouteActor,
   defineRecordIntentActor,
   defineSaveFrameworkIdActor,
   defineSaveCommandsActor,
@@ -110,11 +101,13 @@ export function composeCluster(ports: Ports, options: CompositionOptions) {
   const stretch = stretchWhile(isOverloaded);
   const rosterVersions = new RosterVersions(withOrderedWrites(ports.store));
   const earlyFence = new EarlyFence({ ...ports, store: rosterVersions.store }, pause);
-  const { store, scheduler, etcd, shell } = fenced(earlyFence.ports);
+  const fencedPorts = fenced(earlyFence.ports);
+  const { store, scheduler, etcd, shell } = fencedPorts;
   const members = listedAfterChanges(etcd);
   const polled: Ports['etcd'] = { ...etcd, statuses: (nodes, timeoutMs, isEnough) => etcd.statuses(nodes, stretch(timeoutMs), isEnough) };
   const survivor = new SurvivorChoice();
   const origin = new EtcdOrigin(onEtcdSeeded);
+  const transferLeadership = defineTransferLeadershipActor(etcd, shell);
   const machine = clusterMachine.provide({
     actors: {
       ...defineDaemonLeaseActors(store, () => mayRegainLease && isOverloaded()),
@@ -129,7 +122,7 @@ export function composeCluster(ports: Ports, options: CompositionOptions) {
       certificates: certificatesMachine.provide({ actors: { renewCertificates: defineRenewCertificatesActor(shell, store) } }),
       rebuildEtcd: defineRebuildActor(polled, shell, survivor),
       recoverEtcd: defineRecoverActor(polled, shell, survivor),
-      transferLeadership: defineTransferLeadershipActor(etcd),
+      transferLeadership,
       container: containerMachine.provide({
         actors: {
           recordIntent: defineRecordIntentActor(store),
@@ -162,20 +155,7 @@ export function composeCluster(ports: Ports, options: CompositionOptions) {
         },
       }),
       failover: failoverMachine.provide({
-        actors: {
-          closeRoute: defineCloseRouteActor(store),
-          openRoute: defineOpenRouteActor(store),
-          readRoute: defineReadRouteActor(store),
-          awaitGateways: defineAwaitGatewaysActor(store),
-          probeFollower: defineProbeFollowerActor(etcd, earlyFence),
-          awaitEarlyFence: defineAwaitEarlyFenceActor(earlyFence),
-          grantLease: defineGrantLeaseActor(etcd, origin),
-          startJupyter: defineStartJupyterActor(shell, rosterVersions),
-          stopJupyter: defineStopJupyterActor(shell),
-          probeJupyter: defineProbeJupyterActor(shell),
-          diagnoseJupyter: defineDiagnoseJupyterActor(shell),
-          transferLeadership: defineTransferLeadershipActor(etcd),
-        },
+        actors: { ...defineFailoverActors(fencedPorts, earlyFence, origin, rosterVersions), transferLeadership },
       }),
       roster: rosterMachine.provide({ actors: { sendRoster: defineSendRosterActor(shell, rosterVersions) } }),
       jobs: jobsMachine.provide({ actors: defineJobActors(jobs, store, pause, preferredJobHost) }),

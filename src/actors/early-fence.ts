@@ -10,7 +10,6 @@ import { settledLeader } from '../domain/etcd/leadership.ts';
 import type { ReachableNode } from '../domain/mesos/observations.ts';
 import { fencingDelayMs } from '../domain/jupyter/serving-lease.ts';
 import type { Ports } from '../ports/ports.ts';
-import { effect } from './effect.ts';
 import type { Pause } from './etcd.actors.ts';
 
 const probeEveryMs = 500;
@@ -142,8 +141,4 @@ export function defineFenceLostLeaderActor(fence: EarlyFence) {
       .catch(() => undefined);
     return () => controller.abort();
   });
-}
-
-export function defineAwaitEarlyFenceActor(fence: EarlyFence) {
-  return effect<boolean, { node: ReachableNode | null }>(({ node }) => fence.awaitExpiry(node));
 }

@@ -1,6 +1,7 @@
 /** Actors that call the cluster etcd, which runs inside the containers. */
 import { RegentError } from '../domain/errors.ts';
 import {
+  chooseSuccessor,
   isSameLeadership,
   isSameStatuses,
   settledLeader,
@@ -10,10 +11,9 @@ import {
 } from '../domain/etcd/leadership.ts';
 import type { ListedMember } from '../domain/etcd/membership.ts';
 import type { ReachableNode } from '../domain/mesos/observations.ts';
-import type { ServingLease } from '../domain/jupyter/serving-lease.ts';
 import type { EtcdCluster } from '../ports/etcd-cluster.ts';
+import type { NodeShell } from '../ports/node-shell.ts';
 import { effect } from './effect.ts';
-import type { EtcdOrigin } from './etcd-origin.ts';
 
 /** Timeout of one status poll of the candidates for a leadership transfer or a recovery. */
 export const candidatePollMs = 1_000;
@@ -37,7 +37,7 @@ interface StatusPoll extends Endpoints {
 export type Pause = (ms: number, signal: AbortSignal) => Promise<unknown>;
 
 /**
- * Polls the members until a status changes or `maxPolls` polls are done. Looping here spares the statechart an event for each unchanged poll.
+ * Polls the members until a status changes, at most `maxPolls` times. Looping here spares the statechart an event for each unchanged poll.
  * In a healthy cluster, all polls but the last query only the leader and one follower.
  */
 export function defineReadStatusesActor(etcd: EtcdCluster, pause: Pause) {
@@ -78,10 +78,10 @@ export function defineListMembersActor(etcd: EtcdCluster) {
 }
 
 /**
- * Transfers the leadership to a responsive voter that is not listed in `avoid`. Rejects if there is no such voter, or if the transfer
- * fails.
+ * Transfers the leadership to a responsive voter that is not listed in `avoid`, preferably one whose standby Jupyter is ready. Rejects if
+ * there is no such voter, or if the transfer fails.
  */
-export function defineTransferLeadershipActor(etcd: EtcdCluster) {
+export function defineTransferLeadershipActor(etcd: EtcdCluster, shell: NodeShell) {
   return effect<void, { leader: ReachableNode; avoid: readonly string[] }>(async ({ leader, avoid }, signal) => {
     const others = (await etcd.members([leader])).filter(
       ({ name, isLearner }) => !isLearner && name !== '' && name !== leader.taskId && !avoid.includes(name),
@@ -90,49 +90,17 @@ export function defineTransferLeadershipActor(etcd: EtcdCluster) {
       url === undefined ? [] : [{ taskId: name, address: new URL(url).hostname }],
     );
     const statuses = await etcd.statuses(endpoints, candidatePollMs);
-    const next = statuses.find(({ leaderId, isLearner }) => leaderId !== '0' && !isLearner);
+    const followers = statuses.filter(({ leaderId }) => leaderId !== '0');
+    const candidates = endpoints.filter(({ taskId }) => followers.length > 1 && followers.some((status) => status.taskId === taskId));
+    const isReady = await Promise.all(candidates.map((node) => shell.isStandbyReady(node, signal).catch(() => false)));
+    const ready = candidates.flatMap(({ taskId }, k) => (isReady[k] === true ? taskId : []));
+    const next = chooseSuccessor(followers, ready);
     if (next === undefined)
       throw new RegentError('REGENT_NO_OTHER_VOTER', `no voting member other than ${leader.taskId} responds`, {
         next: 'Regent retries automatically.',
       });
     signal.throwIfAborted();
     await etcd.moveLeader(leader, next.memberId);
-  });
-}
-
-/**
- * Grants the serving lease to `holder`, or revokes it if `holder` is `null`. An aborted call starts no further write. Resolves to the
- * holder that this daemon found on its first read, or to `null` if there was none or the key came from a snapshot.
- */
-export function defineGrantLeaseActor(etcd: EtcdCluster, origin: EtcdOrigin) {
-  /** The lease as this daemon last wrote it. Its revision allows the next compare-and-swap without a read, which shortens a failover. */
-  let known: ServingLease | null = null;
-  let found: string | null | undefined;
-  /** Whether a write went unacknowledged. It may still be applied later, unless another write changes the key's revision first. */
-  let isInDoubt = false;
-  const give = async (leader: ReachableNode, holder: string | null, { revision }: ServingLease): Promise<void> => {
-    known = null;
-    isInDoubt = true;
-    known = { holder, revision: await etcd.grantLease([leader], holder, revision) };
-    isInDoubt = false;
-  };
-  return effect<string | null, { leader: ReachableNode; holder: string | null }>(async ({ leader, holder }, signal) => {
-    if (found !== undefined && known !== null && known.holder !== holder) {
-      try {
-        await give(leader, holder, known);
-        return found;
-      } catch (error) {
-        if (!(error instanceof RegentError) || error.code !== 'REGENT_ETCD_NOT_YET') throw error;
-        isInDoubt = false;
-        signal.throwIfAborted();
-      }
-    }
-    const standing = await etcd.readLease([leader]);
-    if (found === undefined) found = origin.isInherited(standing.revision) ? null : standing.holder;
-    if (standing.holder === holder && !isInDoubt) return found;
-    signal.throwIfAborted();
-    await give(leader, holder, standing);
-    return found;
   });
 }
 

@@ -2,22 +2,14 @@
 import { fromCallback, type AnyEventObject } from 'xstate';
 import { RegentError } from '../domain/errors.ts';
 import { etcdLimits } from '../domain/etcd/etcd-limits.ts';
-import type { Roster } from '../domain/jupyter/kernel-lease.ts';
 import type { NameTable } from '../domain/containers/naming.ts';
-import type {
-  JupyterStopResult,
-  JupyterFailure,
-  JupyterProbeResult,
-  ReachableNode,
-  StorageProbeResult,
-} from '../domain/mesos/observations.ts';
+import type { ReachableNode, StorageProbeResult } from '../domain/mesos/observations.ts';
 import { currentSnapshotAgeMs, type Snapshot } from '../domain/etcd/snapshots.ts';
 import type { ClusterStore } from '../ports/cluster-store.ts';
 import type { EtcdCluster } from '../ports/etcd-cluster.ts';
 import type { NodeShell, Provisioned, ProvisionOptions, NodeCheckResult } from '../ports/node-shell.ts';
 import { effect } from './effect.ts';
 import type { EtcdOrigin } from './etcd-origin.ts';
-import type { RosterVersions } from './kernel.actors.ts';
 import type { TaskTemplate } from './mesos.actors.ts';
 
 /** Tuning of a container's etcd member. Each field is the setting of the same name. */
@@ -128,26 +120,6 @@ export function definePublishNamesActor(shell: NodeShell, store: ClusterStore) {
   });
 }
 
-export function defineStartJupyterActor(shell: NodeShell, versions: RosterVersions) {
-  return effect<void, { node: ReachableNode; roster: Roster | null }>(({ node, roster }, signal) =>
-    shell.startJupyter(node, signal, roster === null ? undefined : versions.stamp(roster)),
-  );
-}
-
-export function defineStopJupyterActor(shell: NodeShell) {
-  return effect<JupyterStopResult, { node: ReachableNode }>(({ node }, signal) =>
-    orUnreachable(shell.stopJupyter(node, signal), 'stopped'),
-  );
-}
-
-export function defineProbeJupyterActor(shell: NodeShell) {
-  return effect<JupyterProbeResult, { node: ReachableNode }>(({ node }, signal) => shell.probeJupyter(node, signal));
-}
-
-export function defineDiagnoseJupyterActor(shell: NodeShell) {
-  return effect<JupyterFailure, { node: ReachableNode }>(({ node }, signal) => shell.diagnoseJupyter(node, signal));
-}
-
 export function defineProbeStorageActor(shell: NodeShell) {
   return effect<StorageProbeResult, { node: ReachableNode }>(({ node }, signal) =>
     orUnreachable(shell.probeStorage(node, signal), 'available'),
@@ -155,7 +127,7 @@ export function defineProbeStorageActor(shell: NodeShell) {
 }
 
 /** Resolves to `succeeded` if the command succeeds. An unreachable container yields `unreachable`, because its state is then unknown. */
-async function orUnreachable<T>(command: Promise<void>, succeeded: T): Promise<T | 'unreachable'> {
+export async function orUnreachable<T>(command: Promise<void>, succeeded: T): Promise<T | 'unreachable'> {
   try {
     await command;
     return succeeded;

@@ -1,10 +1,8 @@
 /** Actors that read and write the daemon's state in the infra etcd. */
 import { fromCallback, type AnyEventObject } from 'xstate';
 import { createEvent, type RegentEvent } from '../domain/events/catalog.ts';
-import { closing, jupyterPort, opening, type JupyterRoute, type OpenRoute } from '../domain/jupyter/jupyter-route.ts';
 import type { NameTable } from '../domain/containers/naming.ts';
 import type { StoredCommands } from '../domain/changes/operator-commands.ts';
-import type { ReachableNode } from '../domain/mesos/observations.ts';
 import type { ClusterStore, LaunchIntent, StoredCluster } from '../ports/cluster-store.ts';
 import { effect } from './effect.ts';
 
@@ -59,30 +57,4 @@ export function defineClearNamesActor(store: ClusterStore) {
 
 export function defineRecordIntentActor(store: ClusterStore) {
   return effect<void, { intent: LaunchIntent }>(({ intent }) => store.saveIntent(intent));
-}
-
-export function defineCloseRouteActor(store: ClusterStore) {
-  return effect<JupyterRoute, { expected: JupyterRoute; drain: boolean }>(async ({ expected, drain }) => {
-    const next = closing(expected, drain);
-    await store.replaceRoute(expected, next);
-    return next;
-  });
-}
-
-export function defineOpenRouteActor(store: ClusterStore) {
-  return effect<OpenRoute, { expected: JupyterRoute; target: ReachableNode }>(async ({ expected, target }) => {
-    const next = opening(expected, { container: target.taskId, address: target.address, port: jupyterPort });
-    await store.replaceRoute(expected, next);
-    return next;
-  });
-}
-
-export function defineReadRouteActor(store: ClusterStore) {
-  return effect<JupyterRoute, Record<string, never>>(() => store.readRoute());
-}
-
-export function defineAwaitGatewaysActor(store: ClusterStore) {
-  return effect<void, { epoch: number }>(async ({ epoch }, signal) => {
-    await store.awaitGateways(epoch, signal);
-  });
 }

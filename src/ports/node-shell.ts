@@ -122,6 +122,8 @@ export interface NodeShell {
   stopJupyter(node: Node, signal: AbortSignal): Promise<void>;
   /** Probes Jupyter with an authenticated request. If that fails, the result depends on whether its supervisor reports it down. */
   probeJupyter(node: Node, signal: AbortSignal): Promise<JupyterProbeResult>;
+  /** Whether a standby Jupyter has loaded, and can serve at once. It waits half a second at most. */
+  isStandbyReady(node: Node, signal: AbortSignal): Promise<boolean>;
   /** Diagnoses a Jupyter that was started but does not respond: returns the storage error that its user gets, or the error in its log. */
   diagnoseJupyter(node: Node, signal: AbortSignal): Promise<JupyterFailure>;
   /**
@@ -148,6 +150,7 @@ export const unfencedShellMethods = [
   'listSnapshots',
   'listKernels',
   'probeJupyter',
+  'isStandbyReady',
   'diagnoseJupyter',
   'probeStorage',
   'watch',

@@ -425,6 +425,8 @@ export class SimContainers {
       stopJupyter: (node, signal) => run(node, signal, [1, 30], (container) => this.#endJupyter(container)),
       probeJupyter: (node, signal) =>
         run(node, signal, [3, 30], ({ jupyter }) => (jupyter === 'up' ? 'responsive' : jupyter === 'building' ? 'unresponsive' : 'down')),
+      isStandbyReady: (node, signal) =>
+        Promise.race([run(node, signal, [1, 8], ({ jupyter }) => jupyter === 'warm'), pause(500).then(() => false)]),
       diagnoseJupyter: (node, signal) =>
         run(node, signal, [3, 30], (container) =>
           this.share.isThere(container.agentId)

@@ -451,7 +451,8 @@ export class SimEtcd {
           timeoutMs - statusServedMs,
           isEnough,
         ),
-      members: (endpoints) => ask(endpoints, (process) => led(process).members),
+      // etcd sorts its members by their random ids, so nothing may rely on the oldest being first.
+      members: (endpoints) => ask(endpoints, (process) => led(process).members.toReversed()),
       membersKnownTo: (endpoint) => ask([endpoint], (process) => process.cluster.members),
       peerView: async (endpoint) => {
         const viewOf = (taskId: Place): PeerView | null => {

@@ -28,6 +28,8 @@ const drainsMs = [0, 20, 400];
 
 export class SimGateway {
   readonly place: Place;
+  /** How long the requests in flight took at the latest planned move. */
+  lastDrainMs = 0;
   readonly #clock: PlaceClock;
   readonly #network: Network;
   readonly #store: SimStore;
@@ -112,9 +114,10 @@ export class SimGateway {
       case 'act':
         return this.#act(command.route);
       case 'drain':
+        this.lastDrainMs = drainsMs[this.#drains++ % drainsMs.length] ?? 0;
         return void this.#clock.setTimeout(
           () => this.#take(incarnation, { type: 'requests.drained', epoch: command.epoch }),
-          drainsMs[this.#drains++ % drainsMs.length] ?? 0,
+          this.lastDrainMs,
         );
       case 'prove':
         return void this.#requestProof(command.route.address).then((proof) => this.#take(incarnation, { type: 'proof.answered', proof }));

@@ -13,7 +13,10 @@ import { lastLine, printable } from './output.ts';
 import type { ConnectionPool } from './pool.ts';
 import { script } from './scripts.ts';
 
-type JupyterCommands = Pick<NodeShell, 'startJupyter' | 'sendRoster' | 'stopJupyter' | 'probeJupyter' | 'diagnoseJupyter'>;
+type JupyterCommands = Pick<
+  NodeShell,
+  'startJupyter' | 'sendRoster' | 'stopJupyter' | 'probeJupyter' | 'isStandbyReady' | 'diagnoseJupyter'
+>;
 
 type ControlCommand = 'look' | 'serve' | 'end' | `${'serve' | 'roster'} ${string}`;
 
@@ -96,6 +99,8 @@ export function jupyterCommands(pool: ConnectionPool, credentials: Credentials, 
       const status = await pool.run(node, 'checking Jupyter', script('jupyter-service', 'status'), signal);
       return status.startsWith('down:') ? 'down' : 'unresponsive';
     },
+
+    isStandbyReady: async (node, signal) => (await jupyterMode(pool, node, signal)) === 'warm',
 
     async diagnoseJupyter(node, signal) {
       const connection = await pool.connection(node, signal);

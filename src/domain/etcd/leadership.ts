@@ -111,16 +111,16 @@ export function mostAdvanced(statuses: readonly MemberStatus[]): MemberStatus | 
 const maxLagEntries = 100n;
 
 /**
- * Chooses the next leader: the oldest of the up-to-date voters. The oldest is the most likely to have its standby Jupyter ready, and a
- * member that lacks the latest entries cannot win the election. Returns `undefined` if no voter responded.
+ * Chooses the next leader among the up-to-date voters, because a member that lacks the latest entries cannot win the election. Returns
+ * `undefined` if no voter responded.
  *
- * @param oldestFirst the members' task ids
+ * @param preferred task ids, starting with the member whose standby Jupyter is most likely ready
  */
-export function chooseSuccessor(statuses: readonly MemberStatus[], oldestFirst: readonly string[]): MemberStatus | undefined {
+export function chooseSuccessor(statuses: readonly MemberStatus[], preferred: readonly string[]): MemberStatus | undefined {
   const most = mostAdvanced(statuses);
   if (most === undefined) return undefined;
   const ready = statuses.filter((status) => !status.isLearner && indexOf(most) - indexOf(status) <= maxLagEntries);
-  return oldestFirst.flatMap((taskId) => ready.find((status) => status.taskId === taskId) ?? [])[0] ?? most;
+  return preferred.flatMap((taskId) => ready.find((status) => status.taskId === taskId) ?? [])[0] ?? most;
 }
 
 /**

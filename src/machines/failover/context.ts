@@ -25,7 +25,7 @@ export interface FailoverContext {
    * only while the route is closed, and is never granted to a container whose old Jupyter may still be running.
    */
   holder: string | null;
-  /** Whether an earlier daemon may have started a Jupyter that the route does not name. If so, its serving lease must expire first. */
+  /** Whether a Jupyter that the route does not name may have been started before this chart. If so, its lease must expire first. */
   mayHaveUnknownHolder: boolean;
   /** The task id of a leader whose etcd has died since its Jupyter last answered a probe. Its route is closed without a drain. */
   deadLeader: string | null;

@@ -118,7 +118,7 @@ const newLease = failover.createStateConfig({
         id: 'grantLease',
         src: 'grantLease',
         input: ({ context }) => ({ leader: leaderOf(context), holder: context.holder }),
-        onDone: { target: 'granted', actions: { type: 'noteFirstHolder', params: ({ event }) => event.output } },
+        onDone: { target: 'granted', actions: { type: 'notePossibleHost', params: ({ event }) => event.output } },
         onError: { target: 'retryingGrant', actions: reportError('jupyter.lease_failed') },
       },
       on: onLeaderChange('withheld'),

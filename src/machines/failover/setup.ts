@@ -33,6 +33,7 @@ export const failover = setup({
     probeFollower: promiseSlot<boolean, { node: ReachableNode; timeoutMs: number }>('probeFollower'),
     /** Whether a standby revoked the container's serving lease. If so, it resolves when that lease has expired. */
     awaitEarlyFence: promiseSlot<boolean, { node: ReachableNode | null }>('awaitEarlyFence'),
+    /** Resolves to the only container in which a Jupyter may be running, as far as the lease and this daemon's own starts show. */
     grantLease: promiseSlot<string | null, { leader: ReachableNode; holder: string | null }>('grantLease'),
     startJupyter: promiseSlot<void, { node: ReachableNode; roster: Roster | null }>('startJupyter'),
     stopJupyter: promiseSlot<JupyterStopResult, { node: ReachableNode }>('stopJupyter'),
@@ -53,12 +54,10 @@ export const failover = setup({
       jupyterHost: context.jupyterHost?.taskId === taskId ? null : context.jupyterHost,
       leader: context.leader?.taskId === taskId ? null : context.leader,
     })),
-    /**
-     * Clears `mayHaveUnknownHolder` if `found`, the lease holder at this daemon's first read, is `null` or a container that is already accounted for.
-     */
-    noteFirstHolder: assign(({ context }, found: string | null) => {
+    /** Clears `mayHaveUnknownHolder` unless a Jupyter may run in a container that this chart does not account for. */
+    notePossibleHost: assign(({ context }, possibleHost: string | null) => {
       const known = [null, context.holder, hostOf(context.route)?.container];
-      return { mayHaveUnknownHolder: context.mayHaveUnknownHolder && !known.includes(found) };
+      return { mayHaveUnknownHolder: context.mayHaveUnknownHolder && !known.includes(possibleHost) };
     }),
     clearOldJupyter: assign({ jupyterHost: null, mayHaveUnknownHolder: false }),
     resetAttempts: assign({ attempts: 0, missedProbes: 0 }),

@@ -94,6 +94,7 @@ function cases(makeWorld: () => Promise<World>): void {
       await world.pass(50);
     }
   };
+  const isStandbyReady = (): Promise<boolean> => world.until(shell.isStandbyReady(node(), never));
   const probeJupyter = (): Promise<string> => world.until(shell.probeJupyter(node(), never));
 
   test('an address without a container is unreachable, and provisioning can be cancelled', async () => {
@@ -242,10 +243,11 @@ function cases(makeWorld: () => Promise<World>): void {
     await world.until(shell.checkHealth(node(), { mayServe: false }, never));
     await waitFor('a standby has loaded', () => world.hasStandby());
     assert.equal(await probeJupyter(), 'down');
+    await waitFor('it is reported as ready', isStandbyReady);
     await world.until(shell.startJupyter(node(), never));
-    assert.equal(await probeJupyter(), 'responsive');
+    assert.deepEqual([await probeJupyter(), await isStandbyReady()], ['responsive', false]);
     await world.until(shell.stopJupyter(node(), never));
-    assert.equal(await probeJupyter(), 'down');
+    assert.deepEqual([await probeJupyter(), await isStandbyReady()], ['down', false]);
   });
 
   test('a cancelled command to serve is not executed', async () => {

@@ -1,4 +1,4 @@
-/** One seeded simulation run: the cluster forms, suffers rounds of faults, must be healthy after each, and is torn down. */
+/** One seeded simulation run: the cluster forms, suffers rounds of faults, must be healthy after each, switches over, and is torn down. */
 import type { InspectionEvent } from 'xstate';
 import type { composeCluster } from '../../../src/composition.ts';
 import type { ClusterActor } from '../../../src/sim/daemons.ts';
@@ -8,6 +8,7 @@ import { inject } from '../../../src/sim/faults/fault.ts';
 import type { Place } from '../../../src/sim/network.ts';
 import { followAdvice } from '../../../src/sim/operator.ts';
 import { Random } from '../../../src/sim/random.ts';
+import { checkSwitchover } from './planned-moves.ts';
 import { drawSchedule, strikesOf, withStrikes, type Schedule, type ScheduledFault } from './schedule.ts';
 import { shrink } from './shrink.ts';
 import { SimWorld, type LogLine } from '../../../src/sim/world.ts';
@@ -121,6 +122,8 @@ export async function executeSchedule(schedule: Schedule, { compose, inspect, on
       (world.service === before ? null : `"${before}" changed to "${world.service}" without a fault`);
     if (missing !== null) return finish(world.violations[0] ?? `unhealthy again after recovery: ${missing}`);
   }
+  const slowMove = (await checkSwitchover(world)) ?? (await checkSwitchover(world));
+  if (slowMove !== null) return finish(slowMove);
   world.etcdClients.leave();
   await world.run(etcdAnswersWithinMs);
   const lost = world.violations[0] ?? world.etcdClients.lost();

@@ -1,8 +1,10 @@
 /** Downtime at the cluster's URL, in virtual time. The budgets are fixed, so that a change that slows failover fails a test. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { drain } from '../../../src/domain/changes/operator-commands.ts';
 import { faults } from '../../../src/sim/faults.ts';
 import { SimWorld } from '../../../src/sim/world.ts';
+import { checkPlannedMove, checkSwitchover } from './planned-moves.ts';
 
 const seeds = [1, 2, 3, 4, 5, 6];
 /** Budget for the election after the leader dies. It is short because the daemon sees the broken connection and triggers one. */
@@ -83,6 +85,60 @@ test(`a leadership transfer causes at most ${allowedMs} ms of downtime`, async (
     const world = await ready(seed);
     const { silentMs } = await measureFailover(world, 'move-leader');
     assert.ok(silentMs <= allowedMs, `seed ${seed}: ${silentMs} ms`);
+    world.end();
+  }
+});
+
+const settle = async (world: SimWorld): Promise<void> => {
+  await world.run(3_000);
+  assert.ok(await world.run(60_000, () => world.isHealthy()), world.failedCheck() ?? '');
+  await world.run(10_000);
+};
+const followerOf = (world: SimWorld, ...excluded: readonly (string | null)[]): string =>
+  world.containers.living.find(({ taskId }) => ![world.leader, ...excluded].includes(taskId))?.taskId ?? assert.fail();
+
+for (const [reload, commands] of [
+  ['scale', [{ size: 4 }, { size: null }]],
+  ['pause', [{ isPaused: true }, { isPaused: false }]],
+] as const) {
+  test(`a switchover after a ${reload} does not wait out a serving lease that the daemon itself has moved`, async () => {
+    for (const seed of seeds) {
+      const world = await ready(seed);
+      const first = world.leader;
+      world.daemons.kill(world.daemonPlace ?? assert.fail());
+      world.restartDaemon();
+      await settle(world);
+      assert.equal(await checkSwitchover(world, followerOf(world)), null, `seed ${seed}`);
+      for (const command of commands) {
+        world.give({ ...world.commands, ...command });
+        await world.run(30_000);
+      }
+      await settle(world);
+      assert.equal(await checkSwitchover(world, followerOf(world, first)), null, `seed ${seed}`);
+      world.end();
+    }
+  });
+}
+
+test("a drain of the leader's agent prefers a ready standby to a container that has just been replaced", async () => {
+  for (const seed of seeds) {
+    const world = await ready(seed);
+    world.kill(followerOf(world));
+    await world.run(100);
+    assert.ok(await world.run(60_000, () => world.isHealthy()));
+    const [standby, ...others] = world.containers.living.filter(({ jupyter }) => jupyter === 'warm');
+    assert.deepEqual(others, [], "the replacement's Jupyter is not ready yet");
+    const { agentId } = world.containers.living.find(({ taskId }) => taskId === world.leader) ?? assert.fail();
+    assert.equal(await checkPlannedMove(world, () => world.give(drain(world.commands, agentId))), null, `seed ${seed}`);
+    assert.equal(world.leader, standby?.taskId);
+    world.end();
+  }
+});
+
+test('a switchover does not return to the former leader while its Jupyter loads', async () => {
+  for (const seed of seeds) {
+    const world = await ready(seed);
+    for (let move = 0; move < 3; move += 1) assert.equal(await checkSwitchover(world), null, `seed ${seed}`);
     world.end();
   }
 });

@@ -1,17 +1,10 @@
 /** The calls that the actors make to etcd. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import {
-  defineAddLearnerActor,
-  defineGrantLeaseActor,
-  defineTransferLeadershipActor,
-  defineReadStatusesActor,
-} from '../../../src/actors/etcd.actors.ts';
+import { defineAddLearnerActor, defineTransferLeadershipActor, defineReadStatusesActor } from '../../../src/actors/etcd.actors.ts';
 import { defineRebuildActor, defineRecoverActor } from '../../../src/actors/etcd-recovery.actors.ts';
-import { EtcdOrigin } from '../../../src/actors/etcd-origin.ts';
 import { RegentError } from '../../../src/domain/errors.ts';
 import type { Leader, MemberStatus } from '../../../src/domain/etcd/leadership.ts';
-import type { ServingLease } from '../../../src/domain/jupyter/serving-lease.ts';
 import type { EtcdCluster } from '../../../src/ports/etcd-cluster.ts';
 import type { NodeShell } from '../../../src/ports/node-shell.ts';
 import { ask, follow, recordingPort } from './actors.ts';
@@ -36,51 +29,11 @@ test('an actor that is stopped while it reads makes no change afterwards', async
   const { port, calls } = recordingPort<EtcdCluster>({
     members: () => Promise.resolve([voter('a', 1), voter('b', 2)]),
     statuses: () => Promise.resolve([status('b', 'm-a')]),
-    readLease: () => Promise.resolve({ holder: 'a', revision: '7' }),
   });
   follow(defineAddLearnerActor(port), { endpoints, peerUrl }).stop();
   follow(defineTransferLeadershipActor(port), { leader, avoid: [] }).stop();
-  follow(defineGrantLeaseActor(port, new EtcdOrigin()), { leader, holder: 'b' }).stop();
   await new Promise((resolve) => setImmediate(resolve));
-  assert.deepEqual(calls.map(([name]) => name).toSorted(), ['members', 'members', 'readLease', 'statuses']);
-});
-
-test('the serving lease is written only if its holder differs, and against the revision that was read', async () => {
-  const { port, calls } = recordingPort<EtcdCluster>({ readLease: () => Promise.resolve({ holder: 'a', revision: '7' }) });
-  await ask(defineGrantLeaseActor(port, new EtcdOrigin()), { leader, holder: 'a' });
-  assert.deepEqual(calls, [['readLease', [leader]]]);
-  await ask(defineGrantLeaseActor(port, new EtcdOrigin()), { leader, holder: null });
-  assert.deepEqual(calls.at(-1), ['grantLease', [leader], null, '7']);
-});
-
-test("the serving lease is written without a read after this daemon's own write, and read again after a conflict", async () => {
-  let right: ServingLease = { holder: null, revision: '7' };
-  let isLost = false;
-  const { port, calls } = recordingPort<EtcdCluster>({
-    readLease: () => Promise.resolve(right),
-    grantLease: (_, holder, revision) => {
-      if (revision !== right.revision) return Promise.reject(new RegentError('REGENT_ETCD_NOT_YET', 'given meanwhile'));
-      right = { holder, revision: String(Number(revision) + 1) };
-      return isLost ? Promise.reject(new RegentError('REGENT_ETCD_UNREACHABLE', 'no answer')) : Promise.resolve(right.revision);
-    },
-  });
-  const actor = defineGrantLeaseActor(port, new EtcdOrigin());
-  const give = async (holder: string | null): Promise<readonly string[]> => {
-    const before = calls.length;
-    await ask(actor, { leader, holder }).catch(() => undefined);
-    return calls.slice(before).map(([name]) => name);
-  };
-  assert.deepEqual(await give('a'), ['readLease', 'grantLease']);
-  assert.deepEqual(await give('b'), ['grantLease']);
-  right = { holder: 'c', revision: '40' };
-  assert.deepEqual(await give('a'), ['grantLease', 'readLease', 'grantLease']);
-  isLost = true;
-  assert.deepEqual(await give('b'), ['grantLease']);
-  isLost = false;
-  // The outcome of that write is unknown. Writing again changes the revision, so a delayed write can no longer apply.
-  assert.deepEqual(await give('b'), ['readLease', 'grantLease']);
-  assert.equal(right.holder, 'b');
-  assert.equal(await ask(actor, { leader, holder: 'b' }), null, 'the first read found no holder');
+  assert.deepEqual(calls.map(([name]) => name).toSorted(), ['members', 'members', 'statuses']);
 });
 
 test('a learner is not added while the members are unknown', async () => {
@@ -117,6 +70,19 @@ test('the leadership is transferred only to a responsive voter that follows the 
     ['b', 'c', 'd'],
   );
   assert.deepEqual(calls.at(-1), ['moveLeader', leader, 'm-d']);
+});
+
+test('the leadership goes to a ready standby if there is one, and otherwise to any follower', async () => {
+  const successorIf = async (isStandbyReady) => {
+    const { port, calls } = recordingPort<EtcdCluster>({
+      members: () => Promise.resolve([voter('a', 1), voter('b', 2), voter('c', 3)]),
+      statuses: () => Promise.resolve([status('b', 'm-a'), status('c', 'm-a')]),
+    });
+    await ask(defineTransferLeadershipActor(port, { isStandbyReady }), { leader, avoid: [] });
+    return calls.at(-1)[2];
+  };
+  assert.equal(await successorIf(({ taskId }) => Promise.resolve(taskId === 'c')), 'm-c');
+  assert.equal(await successorIf(() => Promise.reject(new Error('no SSH connection'))), 'm-b');
 });
 
 test('the transfer fails with an error if no other voter responds', async () => {

@@ -3,18 +3,14 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import {
   defineCleanUpActor,
-  defineProbeJupyterActor,
   defineProbeStorageActor,
   defineProvisionActor,
   definePublishNamesActor,
   defineStartEtcdActor,
-  defineStartJupyterActor,
-  defineStopJupyterActor,
 } from '../../../src/actors/node.actors.ts';
 import { EtcdOrigin } from '../../../src/actors/etcd-origin.ts';
 import { etcdLimits } from '../../../src/domain/etcd/etcd-limits.ts';
 import { RegentError } from '../../../src/domain/errors.ts';
-import { RosterVersions } from '../../../src/actors/kernel.actors.ts';
 import type { Node, NodeShell } from '../../../src/ports/node-shell.ts';
 import type { ClusterStore } from '../../../src/ports/cluster-store.ts';
 import type { EtcdCluster } from '../../../src/ports/etcd-cluster.ts';
@@ -125,23 +121,4 @@ test('provisioning passes the expected host key to the shell, and returns the pi
   const asked = { expectedFingerprint: 'SHA256:1', keepsJupyter: false };
   assert.deepEqual(await ask(defineProvisionActor(port), { node: nodes[0], ...asked }), { hostKeyFingerprint: 'SHA256:1' });
   assert.deepEqual(calls, [['provision', nodes[0], asked]]);
-});
-
-test('a Jupyter in an unreachable container counts as neither stopped nor running', async () => {
-  const failing = (code: `REGENT_${string}`): NodeShell =>
-    recordingPort<NodeShell>({ stopJupyter: () => Promise.reject(new RegentError(code, 'no')) }).port;
-  assert.equal(await ask(defineStopJupyterActor(failing('REGENT_NODE_UNREACHABLE')), { node: nodes[0] }), 'unreachable');
-  await assert.rejects(ask(defineStopJupyterActor(failing('REGENT_NODE_FAILED')), { node: nodes[0] }), { code: 'REGENT_NODE_FAILED' });
-});
-
-test('Jupyter is started, stopped and probed in the given container', async () => {
-  const { port, calls } = recordingPort<NodeShell>({ probeJupyter: () => Promise.resolve('unresponsive') });
-  await ask(defineStartJupyterActor(port, new RosterVersions(recordingPort<ClusterStore>().port)), { node: nodes[1], roster: null });
-  await ask(defineStopJupyterActor(port), { node: nodes[1] });
-  assert.equal(await ask(defineProbeJupyterActor(port), { node: nodes[2] }), 'unresponsive');
-  assert.deepEqual(calls, [
-    ['startJupyter', nodes[1], undefined],
-    ['stopJupyter', nodes[1]],
-    ['probeJupyter', nodes[2]],
-  ]);
 });
