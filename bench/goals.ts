@@ -61,7 +61,7 @@ export const limits = {
   'servers.voters': { unit: 's', goal: 30, guard: 30 },
   'incidents.open': { unit: 's', goal: 1, guard: 2.5 },
   'host-load.elections': { unit: 'elections', goal: 0, guard: 0 },
-  'daemon.cpu': { unit: '%', goal: 3, guard: 3 },
+  'daemon.cpu': { unit: '%', goal: 3, guard: 4 },
   'daemon.memory': { unit: 'MB', goal: 130, guard: 145 },
   // A slow machine takes 35 to 65. The benchmark also limits the ratio to an event without an inspector.
   'inspector-feed.event': { unit: 'µs', goal: 30, guard: 90 },

@@ -9,7 +9,6 @@ import { stretch } from '../timeouts.ts';
 import type { EtcdAuthority } from './authority.ts';
 import { EtcdClients } from './clients.ts';
 import { callElection, peerView } from './peer.ts';
-import { StatusClient } from './status-client.ts';
 
 /** The TTL of a probe's key in seconds, longer than any probe takes. */
 const probeLeaseS = 60;
@@ -25,7 +24,8 @@ const next = 'Check that the containers are running: `./regent status`.';
 
 export function createEtcdCluster(members: Pick<EtcdAuthority, 'issueClient'>): EtcdCluster {
   const clients = new EtcdClients(members);
-  const statusClient = new StatusClient(clients.access);
+  // etcd3 closes all of a client's connections after a timeout. A late poll must not cost the next write a TLS handshake.
+  const pollers = new EtcdClients({ issueClient: () => clients.access });
 
   const shortDeadline = (): { deadline: number } => ({ deadline: Date.now() + stretch(membershipTimeoutMs) });
 
@@ -46,6 +46,14 @@ export function createEtcdCluster(members: Pick<EtcdAuthority, 'issueClient'>): 
     throw new RegentError('REGENT_ETCD_UNREACHABLE', describeEtcdFailure(failure), { cause: failure, next });
   }
 
+  async function statusOf({ taskId, address }: EtcdEndpoint, timeoutMs: number): Promise<MemberStatus> {
+    const status = await pollers.at(address).maintenance.status({ deadline: Date.now() + timeoutMs });
+    const { header, leader: leaderId, raftTerm, raftIndex, isLearner } = status;
+    const { member_id: memberId, cluster_id: clusterId, revision } = header;
+    const alarms = status.errors.flatMap((message) => /alarm:(\w+)/.exec(message)?.[1] ?? []);
+    return { taskId, memberId, leaderId, raftTerm, raftIndex, isLearner, revision, clusterId, alarms };
+  }
+
   async function list(endpoints: readonly EtcdEndpoint[], linearizable: boolean): Promise<readonly ListedMember[]> {
     const { members } = await tryEndpoints(endpoints, (client) => client.cluster.memberList({ linearizable }, shortDeadline()));
     return members.map(({ ID, name, peerURLs, isLearner }): ListedMember => ({ id: ID, name, peerUrls: peerURLs, isLearner }));
@@ -56,7 +64,7 @@ export function createEtcdCluster(members: Pick<EtcdAuthority, 'issueClient'>): 
       const responses: MemberStatus[] = [];
       await new Promise<void>((resolve) => {
         const requests = endpoints.map(async (endpoint) => {
-          const status = await statusClient.status(endpoint, timeoutMs);
+          const status = await statusOf(endpoint, timeoutMs).catch(() => null);
           if (status === null) return;
           responses.push(status);
           if (isEnough(responses)) resolve();
@@ -128,16 +136,9 @@ export function createEtcdCluster(members: Pick<EtcdAuthority, 'issueClient'>): 
       }
     },
 
-    forget(address) {
-      clients.forget(address);
-      statusClient.forget(address);
-    },
+    forget: (address) => [clients, pollers].forEach((pool) => pool.forget(address)),
 
-    close() {
-      clients.close();
-      statusClient.close();
-      return Promise.resolve();
-    },
+    close: () => Promise.resolve([clients, pollers].forEach((pool) => pool.close())),
   };
 }
 

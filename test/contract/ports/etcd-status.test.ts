@@ -1,10 +1,10 @@
-/** The daemon's own client for status polls, against a real etcd and the gRPC library. */
+/** Status polls against a real etcd that is healthy, frozen or gone. */
 import assert from 'node:assert/strict';
 import { readdirSync } from 'node:fs';
 import { after, before, describe, test } from 'node:test';
 import { openEtcdAuthority, rootAccount } from '../../../src/adapters/etcd/authority.ts';
 import { EtcdClients } from '../../../src/adapters/etcd/clients.ts';
-import { StatusClient } from '../../../src/adapters/etcd/status-client.ts';
+import { createEtcdCluster } from '../../../src/adapters/etcd/cluster.ts';
 import { initialCluster } from '../../../src/domain/etcd/membership.ts';
 import { until } from '../../support/deadline.ts';
 import { memorySecrets } from '../../support/memory-secrets.ts';
@@ -18,7 +18,8 @@ const authority = await openEtcdAuthority('contract', memorySecrets());
 
 describe('a status poll', { skip: noEtcd }, () => {
   const library = new EtcdClients(authority);
-  const client = new StatusClient(library.access);
+  const cluster = createEtcdCluster(authority);
+  const client = { status: async (endpoint, timeoutMs) => (await cluster.statuses([endpoint], timeoutMs))[0] ?? null };
   let etcd: EtcdProcess;
   before(async () => {
     etcd = spawnEtcd(member.taskId, member.address, ['--initial-cluster', initialCluster([member])], authority);
@@ -30,12 +31,12 @@ describe('a status poll', { skip: noEtcd }, () => {
     await auth.authEnable();
   });
   after(async () => {
-    client.close();
+    await cluster.close();
     library.close();
     await stopEtcdProcess(etcd);
   });
 
-  test('reads what the gRPC library reads', async () => {
+  test('reports the ids, the Raft position and the alarms', async () => {
     const { maintenance } = library.at(member.address);
     await maintenance.alarm({ action: 'Activate', alarm: 'Nospace', memberID: (await maintenance.status()).leader });
     await eventually(async () => {
@@ -60,7 +61,9 @@ describe('a status poll', { skip: noEtcd }, () => {
 
   test("rejects a member with another authority's certificate", async () => {
     const other = await openEtcdAuthority('other', memorySecrets());
-    assert.equal(await new StatusClient({ ...library.access, authority: other.certificate }).status(member, longMs), null);
+    const distrusting = createEtcdCluster({ issueClient: () => ({ ...library.access, authority: other.certificate }) });
+    assert.deepEqual(await distrusting.statuses([member], longMs), []);
+    await distrusting.close();
   });
 
   test('of a frozen member times out, leaves no connection open, and does not cancel a longer poll', async () => {
