@@ -119,7 +119,7 @@ slowTest('a single exported moment can be opened again', async () => {
   }
 });
 
-for (const release of ['8e28db5', 'ebfde5d', '27ab5502', '48c385b3', '1656fd76', 'a038f423']) {
+for (const release of ['8e28db5', 'ebfde5d', '27ab5502', '48c385b3', '1656fd76', 'a038f423', '4c919674']) {
   test(`a recording of ${release} shows its failover in every view`, async () => {
     const opened = await inspectFile(join(root, `test/fixtures/interfaces/${release}.recording.jsonl.gz`));
     try {

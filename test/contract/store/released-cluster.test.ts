@@ -1,5 +1,6 @@
 /** Opens what clusters of earlier releases stored, and compares it with what those releases reported. See the fixtures' READMEs. */
 import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import type { IncomingMessage } from 'node:http';
 import { tmpdir } from 'node:os';
@@ -9,10 +10,12 @@ import { createEtcdJsonClient } from '../../../src/adapters/clients/etcd-json.ts
 import { LoginStore } from '../../../src/adapters/clients/login-store.ts';
 import { createClusterStore } from '../../../src/adapters/store/cluster-store.ts';
 import { loginKeyOf } from '../../../src/adapters/store/login-key.ts';
+import { FailoverStore } from '../../../src/daemon/history/store.ts';
 import { IncidentArchive } from '../../../src/daemon/incidents/archive.ts';
 import { replayOf } from '../../../src/daemon/incidents/replay.ts';
 import { createNotifier } from '../../../src/daemon/notifications/notifier.ts';
 import { createUserSecrets } from '../../../src/daemon/user-secrets.ts';
+import { requireKnownFormat } from '../../../src/domain/formats.ts';
 import { parseJob } from '../../../src/domain/jobs/ledger.ts';
 import { findAccount, findInvited, identify, type Session } from '../../../src/domain/logins/state.ts';
 import { readSettings } from '../../../src/domain/settings.ts';
@@ -21,11 +24,14 @@ import { PasswordChecker } from '../../../src/gateway/logins/passwords.ts';
 import { clusterIn } from '../../../src/inspector/facts.ts';
 import { digestOf } from '../../../src/protocols/sealed-json.ts';
 import { recordedFolders, type DataFolder } from '../../../src/provision/data-folders/folder.ts';
-import { parseDescriptionFile, type NotebookDir } from '../../../src/targets/local/description.ts';
+import { formatOf, parseDescriptionFile, type NotebookDir } from '../../../src/targets/local/description.ts';
 import { readSavedSettings } from '../../../src/targets/local/settings/saved-settings.ts';
 import { shareCacheOf } from '../../../src/targets/local/settings/settings.ts';
+import { requireFiles } from '../../../src/targets/local/share/choose-folder.ts';
+import { shareOf } from '../../../src/targets/local/share/share.ts';
 import { until } from '../../support/deadline.ts';
 import { startWebhook } from '../../support/receivers.ts';
+import { shownFor } from '../../support/shown-recording.ts';
 import { eventually, spawnEtcd, stopEtcdProcess, type EtcdProcess } from '../ports/real-etcd.ts';
 import { noEtcd } from '../servers.ts';
 
@@ -37,13 +43,14 @@ interface Release {
   readonly name: string;
   /** A new required field causes a type error below, because the stored records lack it. */
   readonly notebookDir: NotebookDir;
-  /** The number of events that the release replays for its incident. */
-  readonly events: number;
+  /** The number of events that the release replays for each incident. The first one is a killed leader. */
+  readonly events: readonly number[];
 }
 
 const releases: readonly Release[] = [
-  { version: '0.5.0', name: 'team', notebookDir: { ...notebookDir, identity: '65024:797006' }, events: 1009 },
-  { version: '0.6.0', name: 'r060', notebookDir: { ...notebookDir, identity: '65024:761898', groups: [] }, events: 1072 },
+  { version: '0.5.0', name: 'team', notebookDir: { ...notebookDir, identity: '65024:797006' }, events: [1009] },
+  { version: '0.6.0', name: 'r060', notebookDir: { ...notebookDir, identity: '65024:761898', groups: [] }, events: [1072] },
+  { version: '0.7.0', name: 'r070', notebookDir: { ...notebookDir, identity: '65024:778519', groups: [] }, events: [1006, 249, 7521, 605] },
 ];
 
 const fixtureOf = (version: string): string => join(import.meta.dirname, `../../fixtures/cluster-${version}`);
@@ -52,8 +59,8 @@ const readerOf = (version: string) => (file: string) => JSON.parse(readFileSync(
 function openStateDirectory(version: string) {
   const home = { run: fixtureOf(version), state: fixtureOf(version) };
   const cluster = parseDescriptionFile(join(home.state, 'rig.json'));
-  const settings = readSettings([{ place: String, values: readSavedSettings(home, cluster).settings }]);
-  return { cluster, settings, folders: recordedFolders(home) };
+  const { settings: values, defaults } = readSavedSettings(home, cluster);
+  return { cluster, settings: readSettings([{ place: String, values }]), defaults, folders: recordedFolders(home) };
 }
 
 for (const release of releases) {
@@ -80,6 +87,28 @@ test('the state directory of 0.6.0 gives its cache, its egress, its destinations
     { ...at('/srv/team-datasets', 65534), isWritable: false, owner: 0, account: 'an anonymous user' },
     { ...at('/srv/team-results', 1234), isWritable: true, owner: 1234, account: 'the user 1234 and the group 1234' },
   ] satisfies DataFolder[]);
+});
+
+test('the state directory of 0.7.0 gives its defaults and its data folders', () => {
+  const { defaults, folders } = openStateDirectory('0.7.0');
+  assert.deepEqual(defaults, readerOf('0.7.0')('settings.json').defaults);
+  assert.deepEqual(folders, openStateDirectory('0.6.0').folders);
+});
+
+test('the state directory of 0.7.0 leads to the files in its storage folder', (t) => {
+  const { cluster: stored, settings } = openStateDirectory('0.7.0');
+  const cluster = stored ?? assert.fail('no description');
+  requireKnownFormat('stateFolder', formatOf(cluster), 'the fixture');
+  const given = '/srv/team-share/regent';
+  assert.deepEqual([settings.storage, cluster.storage], [given, { given, path: given, mountPoint: '/srv/team-share' }]);
+  assert.partialDeepStrictEqual(shareOf(cluster), { copies: 1, folder: `${given}/share` });
+
+  const copy = mkdtempSync(join(tmpdir(), 'regent-released-'));
+  t.after(() => rmSync(copy, { recursive: true, force: true }));
+  execFileSync('tar', ['-xf', join(fixtureOf('0.7.0'), 'storage.tar.gz'), '-C', copy]);
+  const storage = { given, path: copy, mountPoint: '/' };
+  requireFiles(cluster.name, storage);
+  assert.equal(readFileSync(`${shareOf({ ...cluster, storage }).folder}/home/kept.txt`, 'utf8'), 'home\n');
 });
 
 function infraEtcdTests({ version, name: clusterName, events }: Release): void {
@@ -133,15 +162,22 @@ function infraEtcdTests({ version, name: clusterName, events }: Release): void {
     assert.deepEqual(identify(logins, { session }, atMs), { name: 'alice', role: 'editor', via: 'session' });
   });
 
-  test('its incident is listed, and replays with every event', async () => {
+  async function replay(id: number) {
     const archive = new IncidentArchive(store, Date.now, assert.ifError);
-    const { incidents, failovers } = readJson('history.json');
-    const [incident = assert.fail('no incident')] = await archive.list();
-    assert.partialDeepStrictEqual([incident], incidents);
-
+    const incident = (await archive.list()).find((each) => each.id === id) ?? assert.fail('no incident');
     const recording = (await archive.recording(incident)) ?? assert.fail('no recording');
-    const feed = (await replayOf(incident, recording)) ?? assert.fail('no replay');
-    assert.equal([...(feed.textsAfter(feed.oldestSeq()) ?? [])].length, events);
+    return (await replayOf(incident, recording)) ?? assert.fail('no replay');
+  }
+
+  test('its incidents are listed, and replay with every event', async () => {
+    const { incidents, failovers } = readJson('history.json');
+    const listed = await new IncidentArchive(store, Date.now, assert.ifError).list();
+    assert.partialDeepStrictEqual(listed, incidents);
+
+    const feeds = await Promise.all(listed.map(({ id }) => replay(id)));
+    const counts = feeds.map((each) => [...(each.textsAfter(each.oldestSeq()) ?? [])].length);
+    assert.deepEqual(counts, events);
+    const [feed = assert.fail('no replay')] = feeds;
     const clusterAt = (seq: number) => clusterIn(feed.frameAt(seq) ?? assert.fail('no frame'));
     assert.partialDeepStrictEqual(clusterAt(feed.oldestSeq()), { whole: true, leader: { taskId: failovers[0].from.taskId } });
     assert.partialDeepStrictEqual(clusterAt(feed.state.seq), { whole: true, leader: { taskId: failovers[0].to.taskId } });
@@ -163,11 +199,25 @@ function infraEtcdTests({ version, name: clusterName, events }: Release): void {
     using webhook = await startWebhook();
     const file = join(folder, 'notify.yaml');
     writeFileSync(file, `webhook: ${webhook.url}`, { mode: 0o600 });
-    const sender = () => ({ cluster: clusterName, url: 'http://127.0.0.1:8860/', secrets: [] });
+    const url = `http://${readJson('settings.json').settings.listen}/`;
+    const sender = () => ({ cluster: clusterName, url, secrets: [] });
     const { actor } = createNotifier({ file, store, find: () => ({}), sender, emit: () => undefined });
     t.after(() => actor.stop());
     actor.start();
     const { text: _text, ...expected } = readJson('notification.json');
     assert.partialDeepStrictEqual(await until('the message arrives', () => webhook.posts[0]), expected);
   });
+
+  if (version === '0.6.0') return;
+
+  test('its failovers have every field', async () => {
+    const history = new FailoverStore({ store, exclusively: (work) => work(), onError: assert.ifError, retryMs: 0 });
+    const expected = readJson('history.json').failovers.map(({ incident: _incident, ...failover }: { incident: number }) => failover);
+    assert.partialDeepStrictEqual(await history.list(), expected);
+  });
+
+  for (const [index, incident] of ['killed leader', 'switchover', 'quorum loss', 'killed daemon'].entries())
+    test(`its ${incident} has the headlines and lanes that the release showed`, async () => {
+      assert.deepEqual(shownFor(await replay(index + 1)), readJson('shown.json')[index + 1]);
+    });
 }

@@ -32,7 +32,7 @@ function gatewayError(...args: readonly string[]): string {
   return stderr.trim().split('\n').at(-1) ?? '';
 }
 
-for (const release of ['8e28db5', 'ebfde5d', '27ab5502', '48c385b3', '1656fd76', 'a038f423']) {
+for (const release of ['8e28db5', 'ebfde5d', '27ab5502', '48c385b3', '1656fd76', 'a038f423', '4c919674']) {
   const { commands, configKeys, faults, gateway, packageExports } = readJson(`test/fixtures/interfaces/${release}.json`) as Released;
 
   test(`the commands, arguments and options of ${release} still exist`, () => {

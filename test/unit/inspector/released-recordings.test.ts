@@ -6,6 +6,7 @@ import { gunzipSync } from 'node:zlib';
 import { fromVersion1 } from '#inspector/format/version-1.ts';
 import { openRecording, recordingOf } from '#inspector/recording.ts';
 import { clusterIn } from '../../../src/inspector/facts.ts';
+import { shownFor } from '../../support/shown-recording.ts';
 
 type Line = Readonly<Record<string, unknown>>;
 
@@ -24,6 +25,7 @@ for (const [release, format] of [
   ['48c385b3', 2],
   ['1656fd76', 2],
   ['a038f423', 2],
+  ['4c919674', 2],
 ] as const) {
   test(`a recording of ${release} opens with every definition, event and fact`, async () => {
     const path = join(import.meta.dirname, `../../fixtures/interfaces/${release}.recording.jsonl.gz`);
@@ -40,6 +42,11 @@ for (const [release, format] of [
     assert.match(after?.leader?.taskId ?? '', /^demo-s[12]-/);
   });
 }
+
+test('a recording of 4c919674 has the headlines and lanes that the release showed', async () => {
+  const stem = join(import.meta.dirname, '../../fixtures/interfaces/4c919674');
+  assert.deepEqual(shownFor(await openRecording(`${stem}.recording.jsonl.gz`)), JSON.parse(readFileSync(`${stem}.shown.json`, 'utf8')));
+});
 
 test("format 1 lines about programs are converted, and a program's own events are not", () => {
   const event = { type: '@regent.cluster', kind: 'regent', cluster: 1 };

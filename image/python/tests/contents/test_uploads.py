@@ -4,6 +4,7 @@ import errno
 import hashlib
 import itertools
 import os
+import tarfile
 import tempfile
 from contextlib import suppress
 from pathlib import Path
@@ -143,6 +144,25 @@ def test_an_upload_that_0_6_0_began_continues(target):
     fail_over()
     send(target, (LAST, b"33"))
     assert (target.read_bytes(), file.exists()) == (b"112233", False)
+
+
+@pytest.mark.parametrize(
+    "released", ["/mnt/regent/data/srv/team-results/upload.txt", "/mnt/regent/notebook-dir/upload.txt"], ids=["in-staging", "beside"]
+)
+def test_an_upload_that_0_7_0_began_continues(released, target):
+    # The entries are named after the target's path, and link to absolute paths, so they are moved to this target.
+    old_key, key = (hashlib.sha256(os.fsencode(path)).hexdigest() for path in (released, target))
+    os.makedirs(staging.STAGING)
+    with tarfile.open(Path(__file__).parents[4] / "test/fixtures/cluster-0.7.0/uploads.tar.gz") as archive:
+        for member in (each for each in archive.getmembers() if old_key in each.name):
+            entry = Path(staging.STAGING, Path(member.name).name.replace(old_key, key))
+            name = Path(member.linkname).name
+            if member.issym():
+                entry.symlink_to(target.with_name(name))
+            entry.write_bytes(archive.extractfile(f"notebooks/{name}" if member.issym() else member).read())
+    fail_over()
+    send(target, (3, b"six,"), (4, b"ten,"), (LAST, b"end"))
+    assert (target.read_bytes(), os.listdir(target.parent)) == (b"one,two,six,ten,end", ["a"])
 
 
 @only_beside

@@ -92,7 +92,15 @@ def test_the_files_of_release_0_5_0_open(monkeypatch):
     assert [(rename["from"], rename["to"]) for rename in files.read_renames()] == [("reports", "sales")]
 
 
-@pytest.mark.parametrize("release", ["0.5.0", "0.6.0"])
+SALES = ("succeeded", "Orders per day in north: 120")
+NOT_KEPT = 'Warning: the linked file "missing.csv" was not kept: it does not exist, or is not a file that viewers may read'
+SALES_WITH_LINK = ("succeeded", NOT_KEPT)
+STOCK = ("failed", "ZeroDivisionError: division by zero")
+# The status and the last line of the log of each run.
+RELEASED_RUNS = {"0.5.0": [SALES, STOCK], "0.6.0": [SALES, STOCK], "0.7.0": [SALES_WITH_LINK, SALES_WITH_LINK, STOCK, STOCK]}
+
+
+@pytest.mark.parametrize("release", RELEASED_RUNS)
 def test_the_commits_outcomes_and_logs_of_a_cluster_give_what_its_release_showed(tmp_path, monkeypatch, release):
     fixture = Path(__file__).parents[4] / f"test/fixtures/cluster-{release}"
     with tarfile.open(fixture / "jobs.tar.gz") as archive:
@@ -101,6 +109,4 @@ def test_the_commits_outcomes_and_logs_of_a_cluster_give_what_its_release_showed
     jobs = files.read_ledger()["jobs"]
     assert jobs == json.loads((fixture / "jobs.json").read_text())
     keys = [run["key"] for job in jobs for run in job["runs"]]
-    assert [files.settle(key)["status"] for key in keys] == ["succeeded", "failed"]
-    last_lines = [files.read_log(key, 0)["text"].splitlines()[-1] for key in keys]
-    assert last_lines == ["Orders per day in north: 120", "ZeroDivisionError: division by zero"]
+    assert [(files.settle(key)["status"], files.read_log(key, 0)["text"].splitlines()[-1]) for key in keys] == RELEASED_RUNS[release]

@@ -85,18 +85,34 @@ async def test_a_missing_foreign_or_hidden_report_is_not_served(get, commit, jp_
     assert (await get("reports")).code == 503
 
 
-async def test_the_reports_of_a_0_6_0_cluster_are_served_whole(get, jp_root_dir, tmp_path, monkeypatch):
-    fixture = Path(__file__).parents[4] / "test/fixtures/cluster-0.6.0"
+@pytest.fixture
+def released_jobs(release, jp_root_dir, tmp_path, monkeypatch):
+    """Unpacks the jobs and results that a cluster of that release stored."""
+    fixture = Path(__file__).parents[4] / f"test/fixtures/cluster-{release}"
     for name, folder in (("jobs", tmp_path / ".jupyter"), ("results", jp_root_dir)):
         with tarfile.open(fixture / f"{name}.tar.gz") as archive:
             archive.extractall(folder, filter="data")
     (tmp_path / "home").mkdir(exist_ok=True)
     monkeypatch.setattr(files, "FOLDER", tmp_path / ".jupyter/jobs")
+
+
+@pytest.mark.usefixtures("released_jobs")
+@pytest.mark.parametrize("release", ["0.6.0", "0.7.0"])
+async def test_the_reports_of_a_released_cluster_are_served_whole(get, jp_root_dir):
     for job, url, text in (("sales", "reports/sales", b"Orders per day in north: 120"), ("stock", "reports/stock/1", b"division by zero")):
-        [stored] = (jp_root_dir / "job-results" / job).glob("*.html")
+        [stored] = (jp_root_dir / "job-results" / job).glob("*-1.html")
         content = stored.read_bytes().partition(b"\n")[2]
         assert text in content
         assert (await get(url)).body.endswith(content)
+
+
+@pytest.mark.usefixtures("released_jobs")
+@pytest.mark.parametrize("release", ["0.7.0"])
+@pytest.mark.parametrize(("url", "region"), [("reports/sales", b"north"), ("reports/sales/2", b"south")])
+async def test_each_run_of_a_released_cluster_serves_the_files_that_it_kept(get, url, region):
+    assert (await get(url, file="orders.csv")).body == b"region,orders\n" + region + b",120\n"
+    assert (await get(url, file="project/销售 1.txt")).body == region
+    assert (await get(url, file="missing.csv")).code == 404
 
 
 async def test_a_link_that_a_script_has_made_does_not_lead_to_the_current_file(get, commit, jp_root_dir):
