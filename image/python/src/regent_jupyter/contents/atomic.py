@@ -9,14 +9,14 @@ import errno
 import os
 import stat
 from collections.abc import Callable, Generator
-from contextlib import contextmanager, suppress
+from contextlib import contextmanager
 from functools import partial
-from pathlib import Path
 from typing import IO, Any, NamedTuple
 
 from regent_jupyter.container import name_cache
 
 from .access import Access, access_from, attributes_of, grant, grant_exactly, set_user_attributes
+from .mounts import is_glusterfs
 from .staging import is_beside_target, retain, staged_path
 from .stream import Content, busy_error, copy_into, pieces_of, write_pieces
 from .trees import is_unchanged, os_error, rename_new, replace_unchanged, require_writable, status_of, sync_path
@@ -114,7 +114,7 @@ def commit(
     Raises OSError with EBUSY if another program keeps changing it.
     """
     written = os.fstat(descriptor := staged.fileno())
-    is_on_share = _is_glusterfs(written.st_dev)
+    is_on_share = is_glusterfs(written.st_dev)
     if access:
         grant(descriptor, access)
     for attempt in range(ATTEMPTS):
@@ -206,11 +206,3 @@ def _write_to_device(staged: str, target: str, status: os.stat_result) -> None:
     with open(target, "wb") as device:
         copy_into(staged, device)
     os.unlink(staged)
-
-
-def _is_glusterfs(device: int) -> bool:
-    number = f"{os.major(device)}:{os.minor(device)}".encode()
-    with suppress(OSError):
-        mounts = Path("/proc/self/mountinfo").read_bytes().split(b"\n")
-        return any(b" - fuse.glusterfs " in mount and mount.split()[2] == number for mount in mounts)
-    return False

@@ -15,6 +15,7 @@ from contextlib import contextmanager, suppress
 from queue import SimpleQueue
 
 from .access import passes_access_on
+from .mounts import mount_of
 from .trees import remove_tree, require_removable, status_of
 
 STAGING = "/shared/.jupyter/staging"
@@ -34,8 +35,8 @@ _retained: SimpleQueue[tuple[float, str]] = SimpleQueue()
 
 def staging_folder(target: str, device: int | None = None) -> str:
     """
-    Returns the folder in which to build `target`, which is STAGING if possible. The target's own folder is needed on another file system,
-    which no rename reaches, and for a new file that must inherit a group or an ACL. `device` is that of a target that exists.
+    Returns the folder in which to build `target`, which is STAGING if possible. The target's own folder is needed on another mount, which
+    no rename reaches, and for a new file that must inherit a group or an ACL. `device` is that of a target that exists.
     """
     parent = os.path.dirname(target)
     if device is None and not passes_access_on(parent, status := os.stat(parent)):
@@ -47,7 +48,8 @@ def staging_folder(target: str, device: int | None = None) -> str:
             os.makedirs(STAGING, mode=0o700)
             staging = os.stat(STAGING)
         is_writable = (staging.st_uid == os.geteuid() and staging.st_mode & stat.S_IWUSR) or os.access(STAGING, os.W_OK)
-        if is_writable and (staging.st_dev == device or not os.access(parent, os.W_OK)):
+        can_rename = device == staging.st_dev and mount_of(parent, staging.st_dev) == mount_of(STAGING, staging.st_dev)
+        if is_writable and (can_rename or not os.access(parent, os.W_OK)):
             return STAGING
     return parent
 

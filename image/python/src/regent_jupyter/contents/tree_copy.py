@@ -1,4 +1,4 @@
-"""Copies a file or folder to another file system, where a rename cannot move it. Keeps access, attributes, times and symbolic links."""
+"""Copies a file or folder to another mount, where a rename cannot move it. Keeps access, attributes, times and symbolic links."""
 
 import errno
 import os
@@ -119,7 +119,7 @@ def copy_entry(source: str, target: str, status: os.stat_result, set_access: Set
 
 
 def move(source: str, target: str) -> None:
-    """Moves a file or folder to a free name, also on another file system. What is written during such a move stays at `source`."""
+    """Moves a file or folder to a free name, also on another mount. What is written during such a move stays at `source`."""
     try:
         return rename_new(source, target)
     except OSError as error:

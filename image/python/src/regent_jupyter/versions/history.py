@@ -49,7 +49,7 @@ class History:
         self._changed.set()
         try:
             # A second copy would cost more than the save. The first one is not synced, so it cannot protect a write in place.
-            if not is_in_place and status.st_dev in self.store.incoming.foreign_devices and self.store.copies.is_latest(path, file, status):
+            if not is_in_place and self.store.incoming.must_copy(previous) and self.store.copies.is_latest(path, file, status):
                 return False
             return self._in_store(lambda: self.store.incoming.add(self.store.ids.new(), path, previous))
         except OSError as error:

@@ -13,6 +13,7 @@ from urllib.parse import unquote
 
 from regent_jupyter.contents.access import record
 from regent_jupyter.contents.atomic import Previous
+from regent_jupyter.contents.mounts import Mount, mount_of
 from regent_jupyter.contents.staging import staged_path
 from regent_jupyter.contents.tree_copy import copy_entry
 
@@ -25,8 +26,11 @@ NAME = re.compile(r"([0-9]+)[-+]")
 class Incoming:
     def __init__(self, folder: str) -> None:
         self.folder = folder
-        # The file systems from which a link has failed, so that each entry is a copy.
-        self.foreign_devices: set[int] = set()
+        self._foreign_mounts: set[Mount] = set()
+
+    def must_copy(self, previous: Previous) -> bool:
+        """Whether a link from the file's mount has failed before."""
+        return bool(self._foreign_mounts) and mount_of(previous.file, previous.status.st_dev) in self._foreign_mounts
 
     def add(self, version_id: int, path: str, previous: Previous) -> bool:
         """Links or copies a file into the folder. Returns whether it is a link."""
@@ -42,7 +46,7 @@ class Incoming:
                 return True
         except OSError as error:
             if error.errno == errno.EXDEV:
-                self.foreign_devices.add(previous.status.st_dev)
+                self._foreign_mounts.add(mount_of(previous.file, previous.status.st_dev))
         with staged_path(entry) as staged:
             copy_entry(previous.file, staged, previous.status, record)
             os.replace(staged, entry)

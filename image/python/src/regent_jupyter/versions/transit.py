@@ -1,5 +1,5 @@
 """
-Deletions on another file system than the trash, such as `notebook-dir`. One rename hides the file or folder on its own disk, where it
+Deletions on another mount than the trash, such as `notebook-dir`. One rename hides the file or folder on its own disk, where it
 counts as part of the trash until it has been copied there. The next server continues after a crash.
 
     transit/ID                     in the store: a link to FOLDER, relative to Jupyter's root
@@ -15,6 +15,7 @@ from contextlib import AbstractContextManager, suppress
 from pathlib import Path
 
 from regent_jupyter.contents.access import record
+from regent_jupyter.contents.mounts import mount_of
 from regent_jupyter.contents.tree_copy import TreeCopy
 from regent_jupyter.contents.trees import remove_if_present, status_of
 
@@ -31,12 +32,12 @@ class Transit:
 
     def prepare(self, deletion_id: int, path: str) -> str:
         """
-        Creates a hidden folder on the file system of `path`, and returns the name in it to which the caller moves `path`. The folder is as
+        Creates a hidden folder on the mount of `path`, and returns the name in it to which the caller moves `path`. The folder is as
         near to the root as possible, because the folders between may be renamed.
         """
-        device = os.lstat(os.path.join(self._root, path)).st_dev
         parents = [os.path.realpath(Path(self._root, each), strict=True) for each in reversed(Path(path).parents)]
-        folder = next((each for each in parents if os.stat(each).st_dev == device and os.access(each, os.W_OK)), parents[-1])
+        mounts = {each: mount_of(each, os.stat(each).st_dev) for each in parents}
+        folder = next((each for each in parents if mounts[each] == mounts[parents[-1]] and os.access(each, os.W_OK)), parents[-1])
         os.makedirs(self.folder, mode=0o700, exist_ok=True)
         outer = os.path.join(folder, _name_of(deletion_id))
         os.symlink(os.path.relpath(outer, os.path.realpath(self._root, strict=True)), f"{self.folder}/{deletion_id}")
