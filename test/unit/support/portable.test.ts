@@ -25,7 +25,7 @@ test('no test file of npm test starts another program than Node, or calls a Unix
 const major = Number(/nodejs-(\d+)\./.exec(read('tools/node/linux-64.txt'))?.[1]);
 
 for (const name of ['demo', 'test'])
-  test(`npm run ${name} refuses an older Node in one line, before it loads TypeScript`, () => {
+  test(`npm run ${name} refuses an older Node before it loads TypeScript, and on Linux points to the launcher`, () => {
     const version = `${major - 1}.9.0`;
     const script = scripts[name]?.split(' ').slice(1) ?? assert.fail('no such script');
     const preload = join(import.meta.dirname, '../../fixtures/node-version.cjs');
@@ -34,7 +34,8 @@ for (const name of ['demo', 'test'])
       env: { ...process.env, FAKE_NODE_VERSION: version },
       encoding: 'utf8',
     });
-    assert.equal(stderr, `regent: Node ${major} or later is required, but this is Node ${version}.\n`);
+    const hint = process.platform === 'linux' ? `regent:   Run \`./regent ${name}\` instead, which installs its own Node.\n` : '';
+    assert.equal(stderr, `regent: Node ${major} or later is required, but this is Node ${version}.\n${hint}`);
     assert.equal(status, 3);
     assert.ok(read('docs/operations/installation.md').includes(`Node ${major} or later`));
   });
