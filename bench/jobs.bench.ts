@@ -143,7 +143,9 @@ async function measureOn(cluster: OwnCluster, wheels: string, parts: readonly (t
     const added = (await daemonPercent()) - without;
     const what = `CPU time that ${idleJobs} idle jobs add`;
     const measured = `${added.toFixed(2)} % of a core (without: ${without.toFixed(2)} %)`;
-    rows.push({ what: `${what}; limit 1 %`, measured, cells: [what, '', measured], ratio: Number(added < 1), atLeast: 1 });
+    // Below the limit, the difference is noise, and may be negative.
+    const cells = [what, '', added < 1 ? 'Below 1 % of a core' : measured];
+    rows.push({ what: `${what}; limit 1 %`, measured, cells, ratio: Number(added < 1), atLeast: 1 });
   }
   return rows;
 }

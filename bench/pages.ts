@@ -2,11 +2,14 @@
  * Writes benchmark results into the docs. The comment `<!-- npm run bench -- NAME -->` precedes each generated table, whose two header
  * lines are kept.
  */
-import { globSync, readFileSync, writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Row } from './run.ts';
 
 const root = join(import.meta.dirname, '..');
+
+/** The pages that may have generated tables, relative to the repository's root. */
+export const resultPages: readonly string[] = ['bench/RESULTS.md', 'docs/reference/performance.md'];
 
 /** A page's ratio is the time divided by the baseline's, which is the inverse of `Row.ratio`. */
 function cellsOf({ what, measured, ratio, cells }: Row): readonly string[] {
@@ -31,7 +34,7 @@ export function withRows(page: string, name: string, rows: readonly Row[], isPar
 }
 
 export function writeRows(name: string, rows: readonly Row[], isPartial: boolean): void {
-  for (const file of globSync(['README*.md', 'docs/**/*.md'], { cwd: root })) {
+  for (const file of resultPages) {
     const text = readFileSync(join(root, file), 'utf8');
     const updated = withRows(text, name, rows, isPartial);
     if (updated !== text) writeFileSync(join(root, file), updated);

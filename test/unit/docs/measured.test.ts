@@ -3,18 +3,21 @@ import assert from 'node:assert/strict';
 import { existsSync, globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { withRows } from '../../../bench/pages.ts';
+import { resultPages, withRows } from '../../../bench/pages.ts';
 import type { Row } from '../../../bench/run.ts';
 
 const root = join(import.meta.dirname, '../../..');
 const marker = /<!-- npm run bench -- (\S+) -->\n\n((?:\|.*\n)*)/g;
 
-test('each results table has a benchmark, and its rows have as many columns as its header', () => {
-  const tables = globSync(['README*.md', 'docs/**/*.md'], { cwd: root }).flatMap((file) =>
-    [...readFileSync(join(root, file), 'utf8').matchAll(marker)].map(([, name = '', table = '']) => ({ file, name, table })),
+const read = (file: string): string => readFileSync(join(root, file), 'utf8');
+
+test('each results table has a benchmark that writes it, and its rows have as many columns as its header', () => {
+  const tables = globSync(['README*.md', '{docs,bench}/**/*.md'], { cwd: root }).flatMap((file) =>
+    [...read(file).matchAll(marker)].map(([, name = '', table = '']) => ({ file: file.replaceAll('\\', '/'), name, table })),
   );
-  assert.ok(tables.length >= 2, 'the performance page has several');
+  assert.ok(tables.length >= 2, 'the results have several');
   for (const { file, name, table } of tables) {
+    assert.ok(resultPages.includes(file), `${file}: the benchmarks do not write this page`);
     assert.ok(existsSync(join(root, 'bench', `${name}.bench.ts`)), `${file}: there is no benchmark ${name}`);
     const rows = table.trimEnd().split('\n');
     assert.ok(rows.length > 2, `${file}: run \`npm run bench -- --write ${name}\``);
@@ -22,11 +25,9 @@ test('each results table has a benchmark, and its rows have as many columns as i
   }
 });
 
-const performancePage = readFileSync(join(root, 'docs/reference/performance.md'), 'utf8');
+const results = resultPages.map(read).join('\n');
 const cellsIn = (row: string): readonly string[] => row.slice(2, -2).split(' | ');
-const tables = new Map(
-  [...performancePage.matchAll(marker)].map(([, name = '', table = '']) => [name, table.trimEnd().split('\n').map(cellsIn)]),
-);
+const tables = new Map([...results.matchAll(marker)].map(([, name = '', table = '']) => [name, table.trimEnd().split('\n').map(cellsIn)]));
 
 test('a benchmark writes its time relative to the baseline if the table has that column', () => {
   const rows: readonly Row[] = [
@@ -68,21 +69,60 @@ test('every published ratio agrees with the times of Regent and its baseline', (
   }
 });
 
-test('the performance page shows no releases, commit hashes or logs in place of figures', () => {
-  assert.doesNotMatch(performancePage, /\b0\.\d+\.\d|\b(?=\d*[a-f])(?=[a-f]*\d)[\da-f]{7}\b|```text/);
+test('the results show no releases, commit hashes or logs in place of figures', () => {
+  assert.doesNotMatch(results, /\b0\.\d+\.\d|\b(?=\d*[a-f])(?=[a-f]*\d)[\da-f]{7}\b|```text/);
 });
 
-test("the README's figures match the performance page", () => {
-  const seconds = (name: string, row: RegExp, column = 1): string => {
-    const measured = tables.get(name)?.find(([what = '']) => row.test(what))?.[column] ?? assert.fail(`${name} has no row ${row.source}`);
-    return `${(Number.parseFloat(measured) / (measured.includes(' ms') ? 1_000 : 1)).toFixed(1)} s`;
-  };
-  const [, section = ''] = /^## Performance\n([\s\S]*?)^## /m.exec(readFileSync(join(root, 'README.md'), 'utf8')) ?? [];
-  assert.deepEqual(section.match(/\d[\d.]* s\b/g), [
-    seconds('failover', /new kernel/, 2),
-    seconds('servers', /power cut/),
-    seconds('everyday', /commit/, 2),
-    seconds('everyday', /commit.*`storage`/, 2),
-    seconds('everyday-servers', /commit/),
-  ]);
+/** The median in a benchmark's first matching row, in milliseconds. */
+function medianMs(name: string, row: RegExp, column = 1): number {
+  const measured = tables.get(name)?.find(([what = '']) => row.test(what))?.[column] ?? assert.fail(`${name} has no row ${row.source}`);
+  return Number.parseFloat(measured) * (measured.includes(' ms') ? 1 : 1_000);
+}
+
+const seconds = (ms: number): string => `${(ms / 1_000).toFixed(1)} s`;
+
+/** The times in the tables under a heading. */
+function timesIn(file: string, heading: string): readonly string[] {
+  const section =
+    read(file)
+      .split(/^## /m)
+      .find((text) => text.startsWith(`${heading}\n`)) ?? assert.fail(`${file} has no ${heading}`);
+  return section.match(/(?<=\| )\d[\d.]* m?s(?= \|)/g) ?? [];
+}
+
+test("the README's figures match the results", () => {
+  const measured = [
+    medianMs('failover', /new kernel/, 2),
+    medianMs('servers', /power cut/),
+    medianMs('everyday', /commit/, 2),
+    medianMs('everyday', /commit.*`storage`/, 2),
+    medianMs('everyday-servers', /commit/),
+  ];
+  assert.deepEqual(timesIn('README.md', 'Performance'), measured.map(seconds));
+});
+
+test("the manual's failover times match the results", () => {
+  // No benchmark writes these three figures.
+  const msAfter = (text: string): number => Number(new RegExp(`${text}(\\d+) ms`).exec(results)?.[1]);
+  const measured = [
+    [medianMs('failover', /new kernel/, 2), msAfter('a killed leader costs ')],
+    [msAfter('\\| A killed leader \\| '), medianMs('servers', /killed leader/)],
+    [msAfter('\\| A power cut \\| '), medianMs('servers', /power cut/)],
+  ];
+  assert.deepEqual(timesIn('docs/reference/performance.md', 'Failover'), measured.flat().map(seconds));
+});
+
+test("the manual's times for files match the results", () => {
+  const local = (job: string): number[] => [
+    medianMs('everyday', new RegExp(job), 1),
+    ...['.*`storage`', '.*`notebook-dir`', ''].map((setting) => medianMs('everyday', new RegExp(job + setting), 2)),
+  ];
+  const measured = [
+    ...['Save', 'Unpack', '`git add`', '`git status`'].flatMap((job) => [...local(job), medianMs('everyday-servers', new RegExp(job))]),
+    ...local('SQLite'),
+  ];
+  assert.deepEqual(
+    timesIn('docs/reference/performance.md', 'Files'),
+    measured.map((ms) => (ms < 1_000 ? `${ms} ms` : seconds(ms))),
+  );
 });
