@@ -1,5 +1,5 @@
 /**
- * The format of server messages and recording files. `docs/guides/inspector.md#protocol` describes it, but these types are authoritative.
+ * The format of server messages and recording files. `PROTOCOL.md` describes it, but these types are authoritative.
  * The module has only types and constants, so that page and server can share it.
  *
  * Event names and fields follow `@statelyai/inspect` 0.7 (`@xstate.actor`, `@xstate.event`, `@xstate.snapshot`), with a sequence number
