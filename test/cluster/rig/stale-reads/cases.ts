@@ -151,7 +151,7 @@ function access(program: Program, workload: Workload, file: string, value: numbe
 
 /** In each turn one host raises a counter, and then the others read it. */
 async function keepTakingTurns(hosts: ShareHosts, tally: Tally, signal: AbortSignal): Promise<void> {
-  // In a shared folder, another workload's changes could bring back a deleted journal: see "Remaining limits" in docs/reference/storage.md.
+  // In a shared folder, another workload's changes could bring back a deleted journal: see docs/reference/fault-tolerance.md#glusterfs.
   const folder = randomUUID();
   const file = `${folder}/counter`;
   await hosts.sh(0, `mkdir ${hosts.share(0)}/${folder}`);
