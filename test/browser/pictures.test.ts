@@ -86,7 +86,6 @@ test('a leader kill can be read from both statecharts, and a container has one l
     await save(page, 'story-dark');
     await visitor.show('Sequence');
     await page.locator('.sequence-head', { hasText: label }).waitFor();
-    await save(page, 'sequence-dark');
     visitor.assertClean();
   } finally {
     await browser.close();

@@ -8,6 +8,7 @@ interface Variables {
 }
 
 export interface Status {
+  /** `changing`: a container is joining or leaving. `unknown`: Jupyter has no roster, or no complete report from the daemon yet. */
   readonly health: 'healthy' | 'changing' | 'degraded' | 'unknown';
   readonly size: number;
   readonly containers: readonly { readonly name: string; readonly state: keyof typeof containerStates }[];

@@ -1,6 +1,6 @@
 """
 Applies an operation to Regent's contents manager, and to jupyter_server's own on a clone of the folder, and checks the outcome.
-`differs_by_design` and `_check_like_stock` have the differences that docs/guides/notebooks.md lists.
+`differs_by_design` and `_check_like_stock` have the differences that image/README.md lists.
 """
 
 import asyncio

@@ -46,6 +46,7 @@ function addressesOf(host: string): Promise<readonly string[]> {
 async function recordsFor({ name, type }: Question, client: string, gate: Gate): Promise<Answer[] | null> {
   const host = name.toLowerCase();
   const owner = type === 'SRV' ? host.replace(/^_[a-z\d-]{1,15}\._(tcp|udp)\./, '') : host;
+  // Reverse lookups fail, and an answer names no canonical name, so a Kerberos client must be given that name.
   if (type === 'PTR' || !isName(host) || !(await gate.mayLookUp(client, owner))) return null;
   if (type === 'A') {
     const resolved = host === hostName ? ['127.0.0.1'] : await addressesOf(host);

@@ -56,6 +56,7 @@ export async function attach(netns: string, hostLink: string, link: string, addr
   setSysctl(`conf/${hostLink}/forwarding`, '1');
   setSysctl(`conf/${hostLink}/rp_filter`, '1');
   setSysctl(`neigh/${hostLink}/proxy_delay`, '0');
+  // The new link takes over a stale route to its address, whereas Calico's plugin fails.
   await run('ip', ['-batch', '-'], batch([`link set ${hostLink} up`, `route replace ${address}/32 dev ${hostLink} scope link`]));
   return macOf(output);
 }

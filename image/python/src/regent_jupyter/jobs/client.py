@@ -21,6 +21,7 @@ from regent_jupyter.kernels.user_python import user_command
 
 from .ending import expects_errors, raise_on_exit
 
+# Further output is only in the result.
 MAX_LOG_CHARACTERS = 1 << 20
 MAX_STDERR_CHARACTERS = 4000
 PIPE_BYTES = 1 << 16

@@ -27,7 +27,7 @@ def create_link(link: Path, target: str) -> None:
 
 
 def add_groups(group_file: Path, groups: list[tuple[str, int]]) -> None:
-    """Adds groups whose only member is the notebook user. That user never joins an existing group."""
+    """Adds groups whose only member is the notebook user. That user never joins an existing group, so a taken name gets `host-`."""
     entries = [line.split(":") for line in group_file.read_text().splitlines()]
     names = {entry[0] for entry in entries}
     gids = {int(entry[2]) for entry in entries}

@@ -1,4 +1,4 @@
-"""Decides which versions to keep. docs/guides/versions.md states these rules."""
+"""Decides which versions to keep. docs/guides/versions.md states how long."""
 
 from collections import Counter
 from collections.abc import Iterable

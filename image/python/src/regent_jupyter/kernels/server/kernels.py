@@ -106,6 +106,7 @@ class KernelManager(ServerKernelManager):
 
     @override
     async def _async_pre_start_kernel(self, **kw: Any) -> tuple[list[str], dict[str, Any]]:
+        # A kernelspec's own `kernel_provisioner` is ignored, because a supervisor must own every kernel.
         self.provisioner = self.provisioner or SupervisedProvisioner(kernel_id=kw["kernel_id"], parent=self)
         return await super()._async_pre_start_kernel(**kw)
 

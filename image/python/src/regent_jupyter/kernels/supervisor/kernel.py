@@ -24,6 +24,7 @@ from .launcher import Launcher
 from .widgets import Cause, Widgets
 
 RUNTIME = Path("/run/regent/jupyter")
+# The backlog may grow to the larger size for a minute after a client disconnects.
 USUAL_BYTES, MOST_BYTES = 8 << 20, 64 << 20
 ESSENTIAL = {"comm_open", "comm_close", "error"}
 DROPPED = {"name": "stderr", "text": "\nregent: some output was dropped, because the buffer was full\n"}

@@ -11,6 +11,7 @@ from regent_jupyter.outputs.runs import Piece
 
 from ..link import Json
 
+# For a kernel, and for one Output widget. If the displayed widgets need more, a page shows their text until the cell ends.
 MOST_BYTES, CAPTURE_BYTES = 32 << 20, 4 << 20
 MESSAGE_OVERHEAD_BYTES = 500
 REFERENCE = re.compile(rb'"IPY_MODEL_([^"\\]+)"|"model_id": ?"([^"\\]+)"')
