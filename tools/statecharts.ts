@@ -8,6 +8,7 @@ import { machineJson } from '#inspector/chart/machine-json.ts';
 import { svgOf } from '#inspector/chart/svg.ts';
 import { definitionOf } from '#inspector/definition.ts';
 import type { MachineDefinition, StateDefinition } from '#inspector/feed-format.ts';
+import { releasedKeys, releasedPath, type ShownChart } from '../src/domain/monitoring/released-names.ts';
 
 const machinesFolder = resolve(import.meta.dirname, '../src/machines');
 export const statechartsFolder = resolve(import.meta.dirname, '../statecharts');
@@ -45,12 +46,13 @@ export async function allMachines(): Promise<{ name: string; file: string; machi
 }
 
 /** A table of each state's label and advice, as the inspector and `regent status` show them. */
-function labelTable({ root }: MachineDefinition): string {
+function labelTable({ machineId, root }: MachineDefinition): string {
   const rows: string[] = [];
   const walk = (state: StateDefinition, path: string): void => {
     if (state.words !== undefined) {
       const { name, waitsFor = '', operator = '' } = state.words;
-      rows.push(`| \`${path}\` | ${name} | ${waitsFor} | ${operator} |`);
+      const shown = machineId in releasedKeys ? releasedPath(machineId as ShownChart, path) : path;
+      rows.push(`| \`${path}\`${shown === path ? '' : ` (\`${shown}\`)`} | ${name} | ${waitsFor} | ${operator} |`);
     }
     for (const child of state.states) walk(child, path === '' ? child.key : `${path}.${child.key}`);
   };
@@ -70,6 +72,8 @@ The JSON is what XState's \`createMachine\` takes. Stately's editor and its exte
 Dashed arrows are delayed transitions, dotted ones are eventless, and dash-dotted ones handle an invoked actor's failure. Targetless
 transitions are listed in the state's box. So is a transition that leaves a region (a dashed box); its arrow starts at the border of the
 parallel state.
+
+A path in parentheses is the released name under which \`status\` and the API show that state.
 `;
 
 function isMachine(value: unknown): value is AnyStateMachine {

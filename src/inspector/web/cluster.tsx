@@ -9,6 +9,7 @@ import { byHostname, labelOf, sayKernels, standingOf } from './containers.ts';
 import { Explained, Meanings } from './explained.tsx';
 import { isHeard } from '../health.ts';
 import { headlineOf, membersIn, nameIn, refusingIn } from './headline.ts';
+import { leafPaths } from '#inspector/web/model/values.ts';
 import { sayAgo, sayCount, sayDuration, saySince, sayTime } from '#inspector/web/model/say.ts';
 import { leafPaths } from '#inspector/web/model/values.ts';
 import { standingIn, waitingOf, wordsAt } from '#inspector/web/model/waiting.ts';
@@ -259,7 +260,7 @@ function Container({
         <strong className={tone}>{word}</strong> <span className="quiet">{saySince(moment.atMs - container.sinceMs)}</span>
       </p>
       <p className="path mono" title="State of its statechart">
-        {container.state.replaceAll('.', ' › ')}
+        {statePathOf(container, moment).replaceAll('.', ' › ')}
       </p>
       <dl>
         <div>
@@ -361,6 +362,11 @@ function sayEtcd({ etcd }: ContainerFacts, { leader }: ClusterFacts): string {
   if (!etcd.healthy) parts.push('unresponsive');
   else if (etcd.lag !== null) parts.push(etcd.lag === 0 ? 'no lag' : `${sayCount(etcd.lag, 'entry', 'entries')} behind`);
   return parts.join(', ');
+}
+
+/** The path as the container's chart draws it. The facts have its released name, which differs for some states. */
+function statePathOf({ sessionId, state }: ContainerFacts, { store, position }: Moment): string {
+  return leafPaths(store.stateAt(sessionId ?? '', position)?.snapshot.value)[0] ?? state;
 }
 
 /** The control plane panel: Mesos master, daemons, shared storage and gateway. */

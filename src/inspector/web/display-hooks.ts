@@ -1,6 +1,7 @@
 /** The page hooks that replace generic actor names, summaries, lanes and layouts with cluster-specific ones. */
 import { sayRoots } from '#inspector/web/model/lanes.ts';
 import type { DisplayHooks } from '#inspector/web/model/display-hooks.ts';
+import { releasedActor } from '../../domain/monitoring/released-names.ts';
 import { routeIn } from '../facts.ts';
 import { labIn } from '../lab-facts.ts';
 import { causeInCluster } from './causes.ts';
@@ -13,6 +14,7 @@ import { outlineOf } from './outlines.ts';
 
 export const displayHooks: DisplayHooks = {
   sayActor: sayActorAt,
+  formerName: releasedActor,
   saySentence: sayNamed,
   cause: (store, line, processed) => (clusterAt(store, store.last) === null ? processed : causeInCluster(store, line)),
   sayFacts: (store, position) => {

@@ -137,7 +137,7 @@ export const limits = {
   healthCheckTimeoutMs: 8_000,
   /** Consecutive failed health checks before the container counts as unresponsive. */
   healthCheckFailures: 3,
-  /** Consecutive failed health checks after which slowness no longer excuses a container. */
+  /** Consecutive failed health checks after which neither an overload nor a starved etcd excuses a container. */
   slowHealthCheckFailures: 60,
   /**
    * The milliseconds per second that all threads of a container's etcd may wait for a CPU in total. Above this the container counts as

@@ -185,11 +185,11 @@ export function modelPathTests(): void {
   }
 
   slowTest('a killed follower is replaced as in the model', async () => {
-    await walk('kill-follower', containerPath(follower, 'wanted', follower));
+    await walk('kill-follower', containerPath(follower, 'awaitingOffer', follower));
   });
 
   test('a killed leader is replaced, and a follower takes over Jupyter, as in the model', async () => {
-    await walk('kill-leader', containerPath(hosting, 'wanted', follower), containerPath(follower, hosting));
+    await walk('kill-leader', containerPath(hosting, 'awaitingOffer', follower), containerPath(follower, hosting));
   });
 
   test('when the leadership moves, both containers and the gateway follow the model', async () => {

@@ -8,6 +8,8 @@ import type { Store } from './store.ts';
 export interface DisplayHooks {
   /** The display name of an actor at a position in the store. */
   readonly sayActor: (store: Store, name: string, position: number) => string;
+  /** The name that an actor had in earlier releases of the program, which their links use. */
+  readonly formerName: (name: string) => string;
   /** A log entry's text, with the display names that applied when it was logged. */
   readonly saySentence: (store: Store, line: Pick<DecisionEvent, 'seq' | 'sentence' | 'displayNames'>) => string;
   /** The cause of a log entry. `processed` is the default: the event that its actor was processing. */
@@ -24,6 +26,7 @@ export interface DisplayHooks {
 
 export const displayHooks: DisplayHooks = {
   sayActor: (_store, name) => name,
+  formerName: (name) => name,
   saySentence: (_store, { sentence }) => sentence,
   cause: (_store, _line, processed) => processed,
   sayFacts: sayRoots,
