@@ -77,7 +77,7 @@ test('a leader kill can be read from both statecharts, and a container has one l
     await page.getByRole('application', { name: 'Statechart of cluster' }).waitFor();
     assert.equal(await page.locator('.sc-state.region.collapsed').count(), 0);
     assert.equal(await page.locator('.sc-state.innermost').count(), await page.locator('.sc-state.region').count());
-    assert.ok((await active()).includes('withdrawn'), String(await active()));
+    assert.ok((await active()).includes('closed'), String(await active()));
     await assertReadable(page);
     await save(page, 'statechart-light');
 

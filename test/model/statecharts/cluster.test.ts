@@ -1,5 +1,6 @@
 /** The model of the cluster statechart. The test stands in for all of its child actors. */
 import assert from 'node:assert/strict';
+import { isDeepStrictEqual } from 'node:util';
 import type { AnyEventObject, AnyStateMachine } from 'xstate';
 import { initialRoute } from '../../../src/domain/jupyter/jupyter-route.ts';
 import { parseHostsTable } from '../../../src/domain/containers/hosts-table.ts';
@@ -187,8 +188,13 @@ const contextOf = ({ to }: Step): ClusterContext => to.context as ClusterContext
 const reportsOf = (step: Step): readonly ContainerReport[] => Object.values(contextOf(step).reports);
 const sentOf = (step: Step, type: string): readonly AnyEventObject[] =>
   step.toldChildren.flatMap(({ event }) => (event.type === type ? [event] : []));
-const isServing = ({ to }: Step): boolean => to.matches('managing');
+const isManaging = ({ to }: Step): boolean => to.matches('managing');
 const isEvent = (step: Step, type: string): boolean => step.move?.kind === 'event' && step.move.event.type === type;
+/** Whether the step changed what is known of the containers. An unchanged member list does not. */
+const isObservation = (step: Step): boolean =>
+  isEvent(step, 'container.changed') ||
+  isEvent(step, 'members.healthy') ||
+  (isEvent(step, 'members.listed') && !isDeepStrictEqual(contextOf(step).listed, (step.from.context as ClusterContext).listed));
 const isFormed = ({ names, listed }: ClusterContext): boolean => listed.length > 0 || names.some((holder) => holder !== null);
 /** Task ids of the containers whose etcd responded, and that have not been lost, abandoned or replaced since. */
 const aliveIn = ({ reports, healthy }: ClusterContext): readonly string[] =>
@@ -206,8 +212,9 @@ const hasDeadMajority = (context: ClusterContext): boolean => {
   const left = voters.filter(({ name }) => mayLive(context).includes(name)).length;
   return Object.keys(context.reports).length === context.size && left > 0 && left <= voters.length / 2;
 };
+const isClearing = ({ answered }: Step): boolean => answered?.slot === 'clearNames' && answered.state === 'done';
 /** Whether the cluster was formed when the step's actions ran. Hostnames that the same step assigns come later, so they are ignored. */
-const wasFormed = (step: Step): boolean => isFormed({ ...contextOf(step), names: (step.from.context as ClusterContext).names });
+const wasFormed = (step: Step): boolean => !isClearing(step) && isFormed({ ...contextOf(step), names: (step.from.context as ClusterContext).names });
 
 const mayBeSlow = ({ isOverloaded, markedGone, slow }: ClusterContext, taskId: string): boolean => (isOverloaded && !markedGone.includes(taskId)) || slow.includes(taskId);
 
@@ -339,7 +346,7 @@ describeStatechart(clusterMachine.provide({ delays: { overloadGraceMs } }) as un
     snapshot.matches('managing') ? Array.from({ length: (snapshot.context as ClusterContext).size }, (_, slot) => `container-${slot}`) : [],
   laws: {
     'the roster lists every container that may run kernels, and none that is known to be dead': () => (step) => {
-      if (!isServing(step)) return;
+      if (!isManaging(step)) return;
       const { roster, reports, stored } = contextOf(step);
       const unreported = stored.intents.filter(({ slot }) => reports[slot] === undefined).map(({ taskId }) => taskId);
       assert.deepEqual(
@@ -436,7 +443,7 @@ describeStatechart(clusterMachine.provide({ delays: { overloadGraceMs } }) as un
     },
     'spawns one container actor per slot, which adopts the newest stored launch of that slot': () => (step) => {
       const spawned = step.started.filter(({ slot }) => slot === 'container');
-      if (step.answered?.slot !== 'loadCluster' || step.answered.state !== 'done' || !isServing(step)) return assert.deepEqual(spawned, []);
+      if (step.answered?.slot !== 'loadCluster' || step.answered.state !== 'done' || !isManaging(step)) return assert.deepEqual(spawned, []);
       const { stored, size } = contextOf(step);
       assert.equal(spawned.length, size);
       for (const [slot, { input }] of spawned.entries()) {
@@ -494,7 +501,7 @@ describeStatechart(clusterMachine.provide({ delays: { overloadGraceMs } }) as un
           }
         }
         const held = contextOf(step).heldOffers;
-        if (isServing(step))
+        if (isManaging(step))
           assert.deepEqual(
             open.map(({ offerId }) => offerId),
             held.map(({ offerId }) => offerId),
@@ -506,7 +513,7 @@ describeStatechart(clusterMachine.provide({ delays: { overloadGraceMs } }) as un
     'a resource shortage is reported with figures, and shown as a state while it lasts': () => {
       let said = '';
       return (step) => {
-        if (!isServing(step)) return;
+        if (!isManaging(step)) return;
         const { shortage } = contextOf(step);
         assert.equal(step.to.matches({ managing: { placement: 'awaitingResources' } }), shortage !== '');
         if (shortage !== said && shortage !== '')
@@ -517,7 +524,7 @@ describeStatechart(clusterMachine.provide({ delays: { overloadGraceMs } }) as un
     'an agent with launch failures is reported once, and shown as a state while it is avoided': () => {
       let known: readonly string[] = [];
       return (step) => {
-        if (!isServing(step)) return;
+        if (!isManaging(step)) return;
         const { launchFailures } = contextOf(step);
         const distrusted = avoidedAgents(launchFailures);
         assert.equal(step.to.matches({ managing: { agents: 'avoidingFailedAgents' } }), distrusted.length > 0);
@@ -546,7 +553,7 @@ describeStatechart(clusterMachine.provide({ delays: { overloadGraceMs } }) as un
       assert.deepEqual(asked, known.length > 0 ? [known, []] : [[]]);
     },
     'offers are revived when a container needs one, but a Jupyter failover goes first': () => (step) => {
-      if (!isServing(step)) return;
+      if (!isManaging(step)) return;
       const { reports, shortage, leader, route } = contextOf(step);
       const isSeeking = step.to.matches({ managing: { placement: 'awaitingOffers' } });
       const isLetting = step.to.matches({ managing: { placement: 'awaitingFailover' } });
@@ -579,7 +586,7 @@ describeStatechart(clusterMachine.provide({ delays: { overloadGraceMs } }) as un
         );
       }
     },
-    'a condemned member is killed as soon as the others form a quorum without it, and not before': () => (step) => {
+    'an evicted member is killed as soon as the others form a quorum without it, and not before': () => (step) => {
       const granted = step.toldChildren
         .filter(({ event }) => event.type === 'kill.granted')
         .map(({ id }) => contextOf(step).reports[Number(id.slice(-1))]?.taskId ?? '');
@@ -599,8 +606,7 @@ describeStatechart(clusterMachine.provide({ delays: { overloadGraceMs } }) as un
           `${taskId} is killed although that loses the quorum`,
         );
       }
-      if (!isServing(step) || !(isEvent(step, 'container.changed') || isEvent(step, 'members.healthy') || isEvent(step, 'members.listed')))
-        return;
+      if (!isManaging(step) || !isObservation(step)) return;
       const waiting = reportsOf(step).filter(({ phase, taskId }) => phase === 'condemned' && !granted.includes(taskId));
       for (const { taskId } of waiting)
         assert.ok(isFormed(context) && !canLose(context.listed, aliveIn(context), [...granted, taskId]), `${taskId} could be killed`);
@@ -612,7 +618,7 @@ describeStatechart(clusterMachine.provide({ delays: { overloadGraceMs } }) as un
         assert.ok(phase === 'outOfReach' || phase === 'abandoned', `${taskId} is ${phase}`);
         assert.ok(!wasFormed(step) || (isEvent(step, 'members.listed') && !contextOf(step).listed.some(({ name }) => name === taskId)));
       }
-      if (!isEvent(step, 'members.listed') || !isServing(step)) return;
+      if (!isEvent(step, 'members.listed') || !isManaging(step)) return;
       const due = reportsOf(step).filter(
         ({ phase, taskId }) =>
           (phase === 'outOfReach' || phase === 'abandoned') && !contextOf(step).listed.some(({ name }) => name === taskId),
@@ -730,11 +736,10 @@ describeStatechart(clusterMachine.provide({ delays: { overloadGraceMs } }) as un
       // The storage actor gets the nodes in slot order, and the snapshots actor gets the healthy ones first.
       const healthy = present.filter((id) => contextOf(step).healthy.includes(id));
       assert.deepEqual(idsIn('nodes.changed', 'nodes'), [...present, ...new Set([...healthy, ...present])]);
-      const { phase, taskId } = (step.move as { event: AnyEventObject }).event['report'] as ContainerReport;
       assert.deepEqual(
         sentOf(step, 'container.gone').map((event) => event['taskId'] as unknown),
         [
-          ...(phase === 'lost' ? [taskId] : []),
+          ...reportsOf(step).flatMap(({ phase, taskId }) => (phase === 'lost' ? taskId : [])),
           ...(step.to.matches({ managing: { membership: 'recreatingEtcd' } }) &&
           !step.from.matches({ managing: { membership: 'recreatingEtcd' } })
             ? [(step.from.context as ClusterContext).route.container].filter((container) => container !== null)
@@ -743,6 +748,14 @@ describeStatechart(clusterMachine.provide({ delays: { overloadGraceMs } }) as un
       );
       const spared = idsIn('members.wanted', 'spared');
       for (const one of reportsOf(step)) if (one.phase === 'condemned' && one.etcdStarted) assert.ok(spared.includes(one.taskId));
+    },
+    'the failover chart learns the roster and the lost containers before the leader': () => (step) => {
+      const types = step.toldChildren.flatMap(({ id, event }) => (id === 'failover' ? event.type : []));
+      if (!isObservation(step) || !types.includes('leader.changed')) return;
+      const before = types.slice(0, types.indexOf('leader.changed'));
+      assert.equal(before.filter((type) => type === 'container.gone').length, reportsOf(step).filter(({ phase }) => phase === 'lost').length);
+      const hostsIn = ({ context }) => context.roster.hosts.map(({ taskId }) => taskId).join();
+      assert.ok(before.includes('roster.changed') || hostsIn(step.from) === hostsIn(step.to));
     },
     'etcd is started only in the requested containers': () => (step) => {
       const starts = step.toldChildren.filter(({ event }) => event.type === 'etcd.start');
@@ -757,7 +770,7 @@ describeStatechart(clusterMachine.provide({ delays: { overloadGraceMs } }) as un
     },
     'only a responsive voter is notified that it has joined': () => (step) => {
       const told = step.toldChildren.filter(({ event }) => event.type === 'member.joined').map(({ id }) => id);
-      if (!(isEvent(step, 'members.listed') || isEvent(step, 'members.healthy')) || !isServing(step)) return assert.deepEqual(told, []);
+      if (told.length === 0 && !(isObservation(step) && isManaging(step))) return;
       const due = reportsOf(step).filter(
         ({ phase, taskId }) =>
           phase === 'joining' &&
@@ -772,7 +785,7 @@ describeStatechart(clusterMachine.provide({ delays: { overloadGraceMs } }) as un
     'the quorum counts as lost only if etcd has no leader for the timeout, or its majority is dead': () => {
       let sinceMs: number | null = null;
       return (step) => {
-        if (!isServing(step) || step.to.matches({ managing: { leadership: 'elected' } })) sinceMs = null;
+        if (!isManaging(step) || step.to.matches({ managing: { leadership: 'elected' } })) sinceMs = null;
         else sinceMs ??= step.atMs;
         if (!step.to.matches({ managing: { membership: 'quorumLost' } }) || step.from.matches({ managing: { membership: 'quorumLost' } }))
           return;
@@ -805,8 +818,8 @@ describeStatechart(clusterMachine.provide({ delays: { overloadGraceMs } }) as un
       for (const { slot } of step.started)
         if (slot === 'clearNames') assert.equal(context.route.container, null, 'the route is still open');
       const resets = sentOf(step, 'members.dead');
-      assert.equal(resets.length, step.answered?.slot === 'clearNames' && step.answered.state === 'done' && isServing(step) ? 1 : 0);
-      if (isServing(step) && isFormed(context) && Object.keys(context.reports).length === context.size && mayLive(context).length === 0)
+      assert.equal(resets.length, step.answered?.slot === 'clearNames' && step.answered.state === 'done' && isManaging(step) ? 1 : 0);
+      if (isManaging(step) && isFormed(context) && Object.keys(context.reports).length === context.size && mayLive(context).length === 0)
         assert.ok(begins, 'all members are dead, but no new cluster is bootstrapped');
     },
     'when Mesos removes the framework, the route closes, offers are dropped, and every container is notified': () => (step) => {
@@ -852,7 +865,7 @@ describeStatechart(clusterMachine.provide({ delays: { overloadGraceMs } }) as un
       const { isOverloaded, size } = contextOf(step);
       for (const { slot, input } of step.started) if (slot === 'container') assert.partialDeepStrictEqual(input, { isOverloaded });
       if (!isEvent(step, 'load.changed')) assert.equal(isOverloaded, (step.from.context as ClusterContext).isOverloaded);
-      else if (isServing(step)) assert.equal(sentOf(step, 'load.changed').length, size + 2);
+      else if (isManaging(step)) assert.equal(sentOf(step, 'load.changed').length, size + 2);
     },
     'an unused offer is declined at once': () => (step) => {
       if (!isEvent(step, 'offer.unused') || !step.from.matches('managing')) return;

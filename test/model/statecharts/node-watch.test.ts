@@ -25,7 +25,7 @@ describeStatechart(nodeWatchMachine, {
   shape: ({ mayServe, failures }: { mayServe: boolean; failures: number }, snapshot) => [mayServe, mayServe && snapshot.matches({ cpu: 'sufficient', reports: 'following' }) ? failures % (limits.slowHealthCheckFailures + limits.healthCheckFailures) : failures % limits.healthCheckFailures],
   silent: {
     'nodeWatch.healthCheck.checking after healthCheckTimeoutMs (2)': 'one that fails once may be busy: the third time in a row is told',
-    'nodeWatch.healthCheck.checking when tend fails (2)': 'one that fails once may be busy: the third time in a row is told',
+    'nodeWatch.healthCheck.checking when checkHealth fails (2)': 'one that fails once may be busy: the third time in a row is told',
     'nodeWatch.reports.following when followReports fails':
       'a connection that broke is made again; one that cannot be is told by the looks',
   },

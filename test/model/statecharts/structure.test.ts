@@ -104,7 +104,8 @@ test('every state within `paused` has the tag, by which the daemon refuses chang
 });
 
 test('every limit is a positive integer that a statechart uses', () => {
-  const used = Object.keys(machines).map(sourceOf).join('\n');
+  const files = globSync('*/*.ts', { cwd: folder }).filter((file) => file !== 'shared/limits.ts');
+  const used = files.map((file) => readFileSync(join(folder, file), 'utf8')).join('\n');
   for (const [name, value] of Object.entries(limits)) {
     assert.ok(new RegExp(`\\blimits\\.${name}\\b|'${name}'`).test(used), `limits.${name} is unused`);
     assert.ok(Number.isInteger(value) && value > 0, name);

@@ -192,13 +192,13 @@ export function modelPathTests(): void {
     await walk('kill-leader', containerPath(hosting, 'awaitingOffer', follower), containerPath(follower, hosting));
   });
 
-  test('when the leadership moves, both containers and the gateway follow the model', async () => {
+  test('when the leadership moves, both containers and the failover follow the model', async () => {
     const taken = await walk('move-leader', containerPath(hosting, follower), containerPath(follower, hosting));
     const seen = named(failoverMachine, taken.get('failover') ?? []);
     const path = move();
     assert.ok(path.length >= 7);
     // Parallel regions finish in any order.
-    const lanes = Map.groupBy(path, (step) => /^gateway\.ending\.\w+/.exec(step)?.[0]);
+    const lanes = Map.groupBy(path, (step) => /^failover\.fencingOldJupyter\.\w+/.exec(step)?.[0]);
     assert.equal(lanes.size, 5);
     for (const lane of lanes.values()) assert.ok(isSubsequence(lane, seen), `wanted: ${lane.join('; ')}\nseen: ${seen.join('; ')}`);
   });

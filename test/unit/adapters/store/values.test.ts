@@ -22,7 +22,7 @@ const isBad = (name: string, value: unknown): boolean => isCorrupt({ key: `/rege
 
 /** A valid record of each key, and invalid values for its fields. */
 const records: Readonly<Record<string, readonly [valid: object, invalid: Readonly<Record<string, readonly unknown[]>>]>> = {
-  commands: [
+  orders: [
     { isPaused: true, drained: ['agent1'], size: 3, kernels: 'spread', kernelWaitsMs: { k: 60_000 }, egress: 'none' },
     {
       isPaused: ['yes', undefined],
@@ -96,7 +96,7 @@ test('an invalid value is quoted briefly, with the effect of deleting its key', 
     daemon: /becomes active/,
     names: /hostnames/,
     exposure: /route/,
-    commands: /drains/,
+    orders: /drains/,
     rollout: /settings/,
     'intents/t': /replaced/,
     'framework-id': /new framework/,
