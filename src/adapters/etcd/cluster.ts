@@ -9,6 +9,7 @@ import { stretch } from '../timeouts.ts';
 import type { EtcdAuthority } from './authority.ts';
 import { EtcdClients } from './clients.ts';
 import { callElection, peerView } from './peer.ts';
+import { pollStatus } from './status-poll.ts';
 
 /** The TTL of a probe's key in seconds, longer than any probe takes. */
 const probeLeaseS = 60;
@@ -46,8 +47,9 @@ export function createEtcdCluster(members: Pick<EtcdAuthority, 'issueClient'>): 
     throw new RegentError('REGENT_ETCD_UNREACHABLE', describeEtcdFailure(failure), { cause: failure, next });
   }
 
-  async function statusOf({ taskId, address }: EtcdEndpoint, timeoutMs: number): Promise<MemberStatus> {
-    const status = await pollers.at(address).maintenance.status({ deadline: Date.now() + timeoutMs });
+  async function statusOf({ taskId, address }: EtcdEndpoint, timeoutMs: number): Promise<MemberStatus | null> {
+    const status = await pollStatus(pollers.at(address), timeoutMs);
+    if (status === null) return null;
     const { header, leader: leaderId, raftTerm, raftIndex, isLearner } = status;
     const { member_id: memberId, cluster_id: clusterId, revision } = header;
     const alarms = status.errors.flatMap((message) => /alarm:(\w+)/.exec(message)?.[1] ?? []);
