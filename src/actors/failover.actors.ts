@@ -15,7 +15,7 @@ type OnNode = { readonly node: ReachableNode };
 
 export function defineFailoverActors({ store, etcd, shell }: Ports, fence: EarlyFence, origin: EtcdOrigin, versions: RosterVersions) {
   /**
-   * The only container in which a Jupyter may run: the one in which this daemon last started one, or else the holder of the serving lease
+   * Where a Jupyter may run besides the route's container: where this daemon last started one, or else the holder of the serving lease
    * when it first read that. `undefined` before that read. It is kept here, because a resize or a pause restarts the statechart.
    */
   let possibleHost: string | null | undefined;

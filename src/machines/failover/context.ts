@@ -25,8 +25,11 @@ export interface FailoverContext {
    * only while the route is closed, and is never granted to a container whose old Jupyter may still be running.
    */
   holder: string | null;
-  /** Whether a Jupyter that the route does not name may have been started before this chart. If so, its lease must expire first. */
-  mayHaveUnknownHolder: boolean;
+  /**
+   * The task id of a container that the route does not name, but in which a Jupyter may have been started before this chart; `undefined`
+   * until the first grant tells. Its serving lease must expire before Jupyter starts in another container.
+   */
+  unroutedHost: string | null | undefined;
   /** The task id of a leader whose etcd has died since its Jupyter last answered a probe. Its route is closed without a drain. */
   deadLeader: string | null;
   /** Consecutive attempts to start or to stop Jupyter in the same container. */
@@ -53,7 +56,7 @@ export function initialContext({ route }: FailoverInput): FailoverContext {
     leader: null,
     jupyterHost: hostNode(route),
     holder: null,
-    mayHaveUnknownHolder: true,
+    unroutedHost: undefined,
     deadLeader: null,
     attempts: 0,
     missedProbes: 0,

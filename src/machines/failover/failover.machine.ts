@@ -117,7 +117,7 @@ export const failoverMachine = failover.createMachine({
       always: {
         guard: and([
           not('hasOldJupyter'),
-          not('mayHaveUnknownHolder'),
+          not('mayRunElsewhere'),
           'hasServingLease',
           stateIn({ fencingOldJupyter: { gateways: 'disconnected', newLease: 'granted' } }),
         ]),

@@ -118,7 +118,7 @@ const newLease = failover.createStateConfig({
         id: 'grantLease',
         src: 'grantLease',
         input: ({ context }) => ({ leader: leaderOf(context), holder: context.holder }),
-        onDone: { target: 'granted', actions: { type: 'notePossibleHost', params: ({ event }) => event.output } },
+        onDone: { target: 'granted', actions: { type: 'noteUnroutedHost', params: ({ event }) => event.output } },
         onError: { target: 'retryingGrant', actions: reportError('jupyter.lease_failed') },
       },
       on: onLeaderChange('withheld'),
@@ -135,13 +135,17 @@ const newLease = failover.createStateConfig({
   },
 });
 
+const isGranted = stateIn({ fencingOldJupyter: { newLease: 'granted' } });
+/** The former holder may be the unrouted host, whose lease was renewed until this grant. */
+const onAnotherGrant = { guard: and(['hasUnroutedHost', not(isGranted)]), target: 'valid' } as const;
+
 const oldLease = failover.createStateConfig({
   description: 'If the old Jupyter does not confirm that it stopped, the expiry of its serving lease guarantees it.',
   initial: 'valid',
   states: {
     valid: {
       meta: stable({ name: 'old lease valid' }),
-      always: { guard: stateIn({ fencingOldJupyter: { newLease: 'granted' } }), target: 'expiring' },
+      always: { guard: isGranted, target: 'expiring' },
     },
     expiring: {
       meta: waiting('the old serving lease to expire, or its Jupyter to stop', advice.retries, { name: 'old lease expiring' }),
@@ -156,14 +160,15 @@ const oldLease = failover.createStateConfig({
         },
         onError: { actions: reportError('jupyter.lease_failed') },
       },
+      always: onAnotherGrant,
       after: {
         leaseExpiryMs: [
-          { guard: 'hasOldJupyter', target: 'expired', actions: ['reportLeaseExpired', 'clearOldJupyter'] },
-          { target: 'expired', actions: 'clearOldJupyter' },
+          { guard: 'hasOldJupyter', target: 'expired', actions: ['reportLeaseExpired', 'noteLeaseExpiry'] },
+          { target: 'expired', actions: 'noteLeaseExpiry' },
         ],
       },
     },
-    expired: { meta: stable({ name: 'old lease expired' }) },
+    expired: { meta: stable({ name: 'old lease expired' }), always: onAnotherGrant },
   },
 });
 

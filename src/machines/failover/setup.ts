@@ -54,12 +54,14 @@ export const failover = setup({
       jupyterHost: context.jupyterHost?.taskId === taskId ? null : context.jupyterHost,
       leader: context.leader?.taskId === taskId ? null : context.leader,
     })),
-    /** Clears `mayHaveUnknownHolder` unless a Jupyter may run in a container that this chart does not account for. */
-    notePossibleHost: assign(({ context }, possibleHost: string | null) => {
-      const known = [null, context.holder, hostOf(context.route)?.container];
-      return { mayHaveUnknownHolder: context.mayHaveUnknownHolder && !known.includes(possibleHost) };
-    }),
-    clearOldJupyter: assign({ jupyterHost: null, mayHaveUnknownHolder: false }),
+    noteUnroutedHost: assign(({ context }, possibleHost: string | null) =>
+      context.unroutedHost === undefined ? { unroutedHost: possibleHost === hostOf(context.route)?.container ? null : possibleHost } : {},
+    ),
+    /** Every lease but the holder's has expired. */
+    noteLeaseExpiry: assign(({ context: { unroutedHost, holder } }) => ({
+      jupyterHost: null,
+      unroutedHost: unroutedHost === holder ? unroutedHost : null,
+    })),
     resetAttempts: assign({ attempts: 0, missedProbes: 0 }),
     countAttempt: assign({ attempts: ({ context }) => context.attempts + 1 }),
     resetMissedProbes: assign({ missedProbes: 0, deadLeader: null }),
@@ -148,7 +150,8 @@ export const failover = setup({
     isAnotherLeader: ({ context }, { leader }: On<'leader.changed'>) => leader?.taskId !== context.leader?.taskId,
     hasLeader: ({ context }) => context.leader !== null,
     hasOldJupyter: ({ context }) => context.jupyterHost !== null,
-    mayHaveUnknownHolder: ({ context }) => context.mayHaveUnknownHolder,
+    mayRunElsewhere: ({ context }) => context.unroutedHost !== null && context.unroutedHost !== context.holder,
+    hasUnroutedHost: ({ context }) => context.unroutedHost !== null,
     hasNextHolder: ({ context }) => nextHolderOf(context) !== null,
     hasOtherNextHolder: ({ context }) => context.leader !== null && context.holder !== nextHolderOf(context),
     hasServingLease: ({ context }) => context.leader !== null && context.holder === context.leader.taskId,

@@ -16,7 +16,7 @@ export const startingJupyter = failover.createStateConfig({
   initial: 'starting',
   states: {
     starting: {
-      entry: ['countAttempt', assign({ jupyterHost: ({ context }) => context.leader })],
+      entry: ['countAttempt', assign({ jupyterHost: ({ context }) => context.leader, unroutedHost: null })],
       invoke: {
         id: 'startJupyter',
         src: 'startJupyter',

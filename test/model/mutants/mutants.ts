@@ -351,7 +351,7 @@ export const mutants: readonly Mutant[] = [
     'failover/failover',
     'unseen-not-waited-out',
     'a Jupyter that an earlier daemon started without exposing it may serve on beside the next one',
-    "not('mayHaveUnknownHolder'),",
+    "not('mayRunElsewhere'),",
     '',
   ),
   actors(

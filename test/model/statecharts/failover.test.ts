@@ -81,11 +81,11 @@ function novelty({ snapshot }: Run): readonly string[] {
   if (!snapshot.matches('fencingOldJupyter')) return [JSON.stringify([snapshot.value, told])];
   type Regions = Record<'gateways' | 'oldJupyter' | 'newLease' | 'oldLease', unknown>;
   const { gateways, oldJupyter, newLease, oldLease } = (snapshot.value as { fencingOldJupyter: Regions }).fencingOldJupyter;
-  const { leader, jupyterHost, holder, mayHaveUnknownHolder, failedOn } = context;
+  const { leader, jupyterHost, holder, unroutedHost, failedOn } = context;
   return [
     ['oldJupyter', oldJupyter, told],
     ['newLease', newLease, leader?.taskId, jupyterHost?.taskId, holder],
-    ['oldLease', oldLease, newLease, jupyterHost === null, mayHaveUnknownHolder],
+    ['oldLease', oldLease, newLease, jupyterHost === null, String(unroutedHost), holder, gateways],
     ['gateways', gateways, newLease, jupyterHost === null, leader === null, failedOn],
   ].map((key) => JSON.stringify(key));
 }
@@ -112,7 +112,7 @@ describeStatechart(failoverMachine, {
     // Every call resolves with the holder that the first one found.
     grantLease: (_, { steps }) => {
       const first = steps.find(({ answered }) => answered?.slot === 'grantLease' && answered.state === 'done')?.move;
-      return first?.kind === 'answer' ? [first.output] : [null, 'unknown'];
+      return first?.kind === 'answer' ? [first.output] : [null, 'unknown', 'b'];
     },
     startJupyter: () => [undefined],
     stopJupyter: () => ['stopped', 'unreachable'],
@@ -177,23 +177,35 @@ describeStatechart(failoverMachine, {
       let holder: string | null | undefined;
       /** When the serving lease was taken from the old Jupyter's container. */
       let revokedAtMs: number | null = null;
-      /** When the serving lease was taken from a Jupyter that the route does not name. */
-      let unseenSinceMs: number | null = null;
       return (step) => {
-        const { started, answered, from, move, atMs } = step;
-        const { jupyterHost, mayHaveUnknownHolder } = from.context as Context;
+        const { started, answered, from, atMs } = step;
+        const { jupyterHost } = from.context as Context;
         if (!from.matches('fencingOldJupyter')) revokedAtMs = null;
         if (answered?.slot === 'grantLease' && answered.state === 'done') {
           holder = (answered.input as { holder: string | null }).holder;
           revokedAtMs = holder === jupyterHost?.taskId ? null : (revokedAtMs ?? atMs);
-          if (mayHaveUnknownHolder && move?.kind === 'answer' && move.output === 'unknown') unseenSinceMs ??= atMs;
         }
         if (hasLeaseExpired(step))
           assert.ok(revokedAtMs !== null && atMs - revokedAtMs >= limits.leaseExpiryMs, 'it may still hold the serving lease');
-        if (started.some(({ slot }) => slot === 'startJupyter') && unseenSinceMs !== null)
-          assert.ok(atMs - unseenSinceMs >= limits.leaseExpiryMs, 'a Jupyter that the route does not name may still serve');
         for (const { slot, input } of started)
           if (slot === 'startJupyter') assert.equal(holder, (input as { node: ReachableNode }).node.taskId);
+      };
+    },
+    'a Jupyter that the route does not name has been without the serving lease for the fencing delay before one starts elsewhere': () => {
+      let unseen: unknown;
+      let revokedAtMs: number | null = null;
+      return ({ started, answered, move, atMs }) => {
+        if (answered?.slot === 'grantLease' && move?.kind === 'answer') {
+          if (unseen === undefined) unseen = move.output;
+          if ((answered.input as { holder: string | null }).holder !== unseen) revokedAtMs ??= atMs;
+        }
+        for (const { slot, input } of started) {
+          if (slot === 'grantLease' && (input as { holder: string | null }).holder === unseen) revokedAtMs = null;
+          if (slot !== 'startJupyter') continue;
+          if (unseen !== null && unseen !== (input as { node: ReachableNode }).node.taskId)
+            assert.ok(revokedAtMs !== null && atMs - revokedAtMs >= limits.leaseExpiryMs, `the Jupyter in ${String(unseen)} may still serve`);
+          unseen = null;
+        }
       };
     },
     'no Jupyter is stopped while the route is open, and none starts before the gateways confirm the current closure': () => {
