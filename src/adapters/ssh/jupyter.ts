@@ -5,6 +5,7 @@ import type { VersionedRoster } from '../../domain/jupyter/kernel-lease.ts';
 import { summarizeFailure, type Death } from '../../domain/jupyter/last-words.ts';
 import type { Node, NodeShell } from '../../ports/node-shell.ts';
 import { tryJson } from '../../util/json.ts';
+import { stretch } from '../timeouts.ts';
 import type { Credentials } from './credentials.ts';
 import { controlSocket } from './jupyter-config.ts';
 import type { LoginCheck } from './jupyter-token.ts';
@@ -48,8 +49,8 @@ async function serve(pool: ConnectionPool, node: Node, roster: VersionedRoster |
 }
 
 /** `warm` or `serving`; `null` if Jupyter is down or still loading. */
-export function jupyterMode(pool: ConnectionPool, node: Node, signal: AbortSignal): Promise<string | null> {
-  const timeout = AbortSignal.timeout(controlTimeoutMs);
+export function jupyterMode(pool: ConnectionPool, node: Node, signal: AbortSignal, timeoutMs = controlTimeoutMs): Promise<string | null> {
+  const timeout = AbortSignal.timeout(timeoutMs);
   return control(pool, node, 'look', AbortSignal.any([signal, timeout])).catch((error: unknown) => {
     if (timeout.aborted && !signal.aborted) return null;
     throw error;
@@ -100,7 +101,7 @@ export function jupyterCommands(pool: ConnectionPool, credentials: Credentials, 
       return status.startsWith('down:') ? 'down' : 'unresponsive';
     },
 
-    isStandbyReady: async (node, signal) => (await jupyterMode(pool, node, signal)) === 'warm',
+    isStandbyReady: async (node, signal) => (await jupyterMode(pool, node, signal, stretch(controlTimeoutMs))) === 'warm',
 
     async diagnoseJupyter(node, signal) {
       const connection = await pool.connection(node, signal);

@@ -10,9 +10,18 @@ import { required } from '../shared/params.ts';
 
 /** The delays that an overload stretches, by chart. A fencing delay must not be among them: it follows from the lease alone. */
 const stretchedDelays: Readonly<Record<string, readonly string[]>> = {
-  cluster: ['awaitReportsMs', 'publishNamesMs', 'rebuildMs', 'storeMs'],
+  cluster: ['awaitReportsMs', 'publishNamesMs', 'rebuildMs', 'storeMs', 'transferLeadershipMs'],
   container: ['provisionMs', 'retryMs', 'startEtcdMs', 'storeMs'],
-  failover: ['grantLeaseMs', 'jupyterProbeEveryMs', 'jupyterProbeMs', 'retryMs', 'startJupyterMs', 'stopJupyterMs', 'storeMs'],
+  failover: [
+    'grantLeaseMs',
+    'jupyterProbeEveryMs',
+    'jupyterProbeMs',
+    'retryMs',
+    'startJupyterMs',
+    'stopJupyterMs',
+    'storeMs',
+    'transferLeadershipMs',
+  ],
   jobs: ['jobStepMs'],
   leaderWatch: ['electingPollMs', 'electingReadMs', 'settledPollMs', 'settledReadMs'],
   membership: ['membershipCallMs', 'membershipWaitMs'],
