@@ -83,7 +83,7 @@ const harmlessAdapters = [
   'calico/{collector,inventory,isolation}',
   'egress/{channel,listed-networks}',
   'etcd/measure',
-  '{gateway-client,heal-backlog,host-probe,local-addresses,oidc-settings,readiness}',
+  '{gateway-client,heal-backlog,host-probe,load-counters,local-addresses,oidc-settings,readiness,timeouts}',
   'mesos/{access,operator}',
   'notify/destinations',
   'ssh/{jobs,operator-login,reload,renewal,scripts}',

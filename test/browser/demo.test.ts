@@ -113,14 +113,14 @@ test('at 1280 × 760 after a failover, the cards are in order, and recent events
     assert.ok((await bottomOf('.recent-events li:nth-child(3)')) <= (await bottomOf('.recent-events')), 'three events are visible');
 
     await visitor.show('Statechart');
-    for (const name of ['cluster', 'gateway', 'demo-0 (s1-i1)']) {
-      await page.getByRole('searchbox', { name: 'Search actors' }).fill(name === 'gateway' ? name : '');
+    for (const name of ['cluster', 'failover', 'demo-0 (s1-i1)']) {
+      await page.getByRole('searchbox', { name: 'Search actors' }).fill(name === 'failover' ? name : '');
       await page.getByRole('navigation', { name: 'Actors' }).getByRole('button', { name }).first().click();
       await page.getByRole('application', { name: `Statechart of ${name}` }).waitFor();
       const sizes = await page.evaluate<number[]>(
         `[...document.querySelectorAll('.sc-edge text')].map((text) => text.getAttribute('font-size') * text.getScreenCTM().a)`,
       );
-      assert.ok(name === 'gateway' || sizes.length > 10, `${name} has labels`);
+      assert.ok(name === 'failover' || sizes.length > 10, `${name} has labels`);
       assert.ok(Math.min(...sizes) >= 9.99, `${name} has labels of ${Math.min(...sizes)} px`);
     }
     assert.match(await page.locator('.side-block', { hasText: 'Last transition' }).innerText(), /promoting → hostingJupyter/);

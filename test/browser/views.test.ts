@@ -125,7 +125,7 @@ test('a statechart keeps its layout while its machine runs, and supports zoom, s
   await page.keyboard.press('+');
   assert.notEqual(await transform(), fitted);
   await page.keyboard.press('0');
-  await page.getByLabel('Search in the statechart').fill('asking');
+  await page.getByLabel('Search in the statechart').fill('pollingMembers');
   assert.equal(await page.locator('.sc-state.found').count(), 2);
   await page.getByLabel('Search in the statechart').clear();
   await page.keyboard.press('Escape');
@@ -175,7 +175,7 @@ test('the sequence view shows the messages between actors in order, with idle ti
   await page.locator('.sequence-head').first().waitFor();
   const heads = await page.locator('.sequence-head').allInnerTexts();
   assert.ok(heads.indexOf('cluster') <= 1, 'outside and the roots are first');
-  for (const name of ['mesosSession', 'membership', 'sim-0', 'gateway'])
+  for (const name of ['mesosSession', 'membership', 'sim-0', 'failover'])
     assert.ok(
       heads.some((head) => head.startsWith(name)),
       name,
@@ -193,9 +193,9 @@ test('the sequence view shows the messages between actors in order, with idle ti
     .first()
     .waitFor();
   assert.ok((await page.locator('.sequence .row').count()) < 80, 'only visible rows are rendered');
-  await page.getByLabel('Filter by actor').selectOption('gateway');
+  await page.getByLabel('Filter by actor').selectOption('failover');
   const rows = await page.getByRole('listitem').evaluateAll((all) => all.map((one) => one.getAttribute('aria-label') ?? ''));
-  assert.ok(rows.length > 0 && rows.every((row) => /gateway|idle|Jupyter/.test(row)), rows.join('\n'));
+  assert.ok(rows.length > 0 && rows.every((row) => /failover|idle|Jupyter/.test(row)), rows.join('\n'));
   visitor.assertClean();
 });
 

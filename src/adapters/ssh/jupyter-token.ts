@@ -12,8 +12,6 @@ import type { ConnectionPool } from './pool.ts';
 const probeTimeoutMs = 2_000;
 const probeDeadlineMs = 2_500;
 
-interface ProbeOptions extends JupyterOptions {}
-
 /** These commands also work on a container that this daemon has not provisioned. */
 export interface TokenCommands {
   /** Whether the container's Jupyter can reload its token. That of an earlier release cannot. */
@@ -31,7 +29,7 @@ export type LoginCheck = (node: Node, signal: AbortSignal) => Promise<number | n
 export function tokenCommands(
   pool: ConnectionPool,
   credentials: Credentials,
-  options: ProbeOptions,
+  options: JupyterOptions,
 ): TokenCommands & { readonly checkLogin: LoginCheck } {
   const reload = async (node: Node, signal: AbortSignal): Promise<string | null> =>
     (await pool.connection(node, signal)).ask(controlSocket, 'reload', signal);
@@ -67,7 +65,7 @@ export function tokenCommands(
  * Probes Jupyter, and returns the HTTP status, or `null` if there is no response. Avoids /api/status, which queries the kernels and fails
  * while one starts or exits.
  */
-async function httpStatus(address: string, options: ProbeOptions): Promise<number | null> {
+async function httpStatus(address: string, options: JupyterOptions): Promise<number | null> {
   const { jupyterToken: token, baseUrl = '/' } = options;
   const timeoutMs = stretch(probeTimeoutMs);
   try {

@@ -310,7 +310,7 @@ export function isFormed({ names, listed }: ClusterContext): boolean {
 
 /**
  * The initial members of a bootstrap that an earlier daemon began, including the dead ones, if some have died and some may still run. Empty
- * otherwise, and until every slot has reported. Before a kill, a member of unknown fate counts as dead, because the condemned container may
+ * otherwise, and until every slot has reported. Before a kill, a member of unknown fate counts as dead, because the evicted container may
  * hold the last copy of the data.
  */
 export function interruptedBootstrapMembers({ reports, size, stored }: ClusterContext): readonly ListedMember[] {

@@ -120,7 +120,7 @@ export function trackLaunchFailures({ context, enqueue }: EnqueueArgs, report: C
   enqueue.assign({ launchFailures });
   const known = avoidedAgents(context.launchFailures);
   for (const agentId of avoidedAgents(launchFailures)) {
-    const trouble = launchFailures[agentId];
-    if (trouble !== undefined && !known.includes(agentId)) enqueue.emit(reported(agentAvoidedEvent(trouble)));
+    const failure = launchFailures[agentId];
+    if (failure !== undefined && !known.includes(agentId)) enqueue.emit(reported(agentAvoidedEvent(failure)));
   }
 }

@@ -21,7 +21,7 @@ export const limits = {
   adoptMs: 5_000,
   /** How long an executor may take to stop its task once the framework is removed (Mesos: `executor_shutdown_grace_period`, 5 s). */
   executorShutdownMs: 6_000,
-  /** Interval between reconciliations of an unreachable or condemned task. */
+  /** Interval between reconciliations of an unreachable or evicted task. */
   reconcileTaskMs: 10_000,
   /** Initial and maximum backoff before a relaunch. It doubles with each consecutive container that fails to become a member. */
   relaunchMs: 500,

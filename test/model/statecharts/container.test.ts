@@ -412,7 +412,7 @@ describeStatechart(containerMachine, {
         const hasFailed = (answered?.state === 'failed' && isTried(answered)) || (move?.kind === 'wait' && stopped.some(isTried));
         if (hasFailed && !contextOf(step).isOverloaded) tries += 1;
         assert.ok(tries <= limits.provisionAttempts, `it failed for the ${tries}th time`);
-        if (taken.some((name) => /(provisioningAgain|startingAgain) after/.test(name)) && to.matches('evicting'))
+        if (taken.some((name) => /(retryingProvision|retryingStart) after/.test(name)) && to.matches('evicting'))
           assert.equal(tries, limits.provisionAttempts, `evicted after ${tries} attempts`);
       };
     },

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import type { ClusterFacts, ContainerFacts } from '../../../../src/inspector/facts.ts';
 import { sayKernels, standingOf } from '../../../../src/inspector/web/containers.ts';
 import { headlineOf } from '../../../../src/inspector/web/headline.ts';
-import { containerLabels } from '../../../../src/machines/shared/labels.ts';
+import { containerMachine } from '../../../../src/machines/containers/container.machine.ts';
 
 const container = (slot: number, more: Partial<ContainerFacts> = {}): ContainerFacts => ({
   slot,
@@ -136,10 +136,11 @@ test('the Jupyter host is not labelled a follower while the leader is unknown', 
 });
 
 test('the headline shows what a lost container waits for, and claims no health without an active daemon', () => {
+  const words = containerMachine.states['replacing']?.meta;
   const facts = {
     ...healthyCluster,
     whole: false,
-    containers: { ...healthyCluster.containers, 1: container(1, { phase: 'lost', state: 'replacing', words: containerLabels.replacing }) },
+    containers: { ...healthyCluster.containers, 1: container(1, { phase: 'lost', state: 'replacing', words }) },
   };
   assert.deepEqual(headlineOf(facts, true), {
     tone: 'bad',
