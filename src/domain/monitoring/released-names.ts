@@ -25,7 +25,7 @@ export const releasedKeys: Readonly<Record<ShownChart, ReleasedKeys>> = {
     'managing.session.frameworkRemoved': { resubscribing: 'unsubscribed', awaitingTaskShutdown: 'subscribed' },
     'managing.placement': {
       allPlaced: 'enough',
-      awaitingFailover: 'lettingJupyterMove',
+      delayingLaunch: 'lettingJupyterMove',
       awaitingOffers: 'seekingOffers',
       awaitingResources: 'tooFewResources',
     },
@@ -39,7 +39,7 @@ export const releasedKeys: Readonly<Record<ShownChart, ReleasedKeys>> = {
     'managing.membership.forcingNewCluster': { forcing: 'asking', retryingForce: 'askingAgain', awaitingLeader: 'rebuilt' },
     'managing.membership.quorumLost': { awaitingOperator: 'waiting', probingSurvivors: 'asking' },
     'managing.membership.recreatingEtcd': { closingRoute: 'closing', clearingHostnames: 'forgetting', retryingClear: 'forgettingAgain' },
-    'managing.leadership': { awaitingFirstLeader: 'unknown', awaitingSlowMembers: 'slow', elected: 'settled' },
+    'managing.leadership': { awaitingFirstLeader: 'unknown', toleratingOverload: 'slow', elected: 'settled' },
     'managing.maintenance': {
       savingCommand: 'recording',
       retryingSave: 'recordingAgain',
@@ -53,7 +53,8 @@ export const releasedKeys: Readonly<Record<ShownChart, ReleasedKeys>> = {
     'managing.maintenance.evacuatingKernels': { awaitingKernels: 'waiting' },
     'managing.hostnames': {
       upToDate: 'current',
-      awaitingFailover: 'lettingJupyterMove',
+      republishing: 'auditing',
+      delayingPublish: 'lettingJupyterMove',
       checkingResult: 'checking',
       retryingPublish: 'publishingAgain',
     },

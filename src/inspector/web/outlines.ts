@@ -55,11 +55,11 @@ const regions: Readonly<Record<string, Region>> = {
   membership: { frame: [740, 28, 360, 226], states: { complete: [16, 66], quorumLost: [194, 66], repairing: [16, 162], '*': [194, 162] } },
   hostnames: {
     frame: [10, 264, 540, 266],
-    states: { upToDate: [16, 56], awaitingFailover: [374, 56], publishing: [374, 200], checkingResult: [16, 200], '*': [195, 140] },
+    states: { upToDate: [16, 56], delayingPublish: [374, 56], publishing: [374, 200], checkingResult: [16, 200], '*': [195, 140] },
   },
   placement: {
     frame: [560, 264, 540, 266],
-    states: { allPlaced: [16, 56], awaitingFailover: [374, 56], awaitingOffers: [374, 200], '*': [16, 208] },
+    states: { allPlaced: [16, 56], delayingLaunch: [374, 56], awaitingOffers: [374, 200], '*': [16, 208] },
   },
   ...Object.fromEntries(['session', 'storage', 'agents', 'maintenance', 'containers'].map((name, column) => [name, onlyActive(column)])),
 };

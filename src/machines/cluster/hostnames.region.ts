@@ -17,18 +17,18 @@ export const hostnames = chart.createStateConfig({
       meta: upToDateLabel,
       always: [
         { guard: 'hasNamesToAssign', target: 'upToDate', reenter: true, actions: 'assignNames' },
-        { guard: and(['hasNamesToPublish', 'isFailingOver']), target: 'awaitingFailover' },
+        { guard: and(['hasNamesToPublish', 'isFailingOver']), target: 'delayingPublish' },
         { guard: 'hasNamesToPublish', target: 'publishing' },
       ],
       // Audit periodically: an operator, or a write that seemed to fail but was applied, may have changed a hosts file.
       after: {
         namesAuditMs: [
-          { guard: 'hasNamesToAudit', target: 'auditing' },
+          { guard: 'hasNamesToAudit', target: 'republishing' },
           { target: 'upToDate', reenter: true },
         ],
       },
     },
-    auditing: {
+    republishing: {
       tags: 'hostnamesCurrent',
       meta: upToDateLabel,
       description: 'Rewrites every hosts file to undo external changes. A pending update takes priority.',
@@ -60,7 +60,7 @@ export const hostnames = chart.createStateConfig({
         },
       },
     },
-    awaitingFailover: {
+    delayingPublish: {
       meta: publishingLabel,
       description: 'Delays the hosts files briefly, to leave the CPU to the starting Jupyter.',
       always: [

@@ -14,7 +14,7 @@ const electingLabel = waiting('etcd in the containers to elect a leader', advice
 const detectQuorumLoss = (target: 'awaitingFirstLeader' | 'electing') =>
   ({
     quorumLossMs: [
-      { guard: 'mayQuorumBeSlow', target: 'awaitingSlowMembers' },
+      { guard: 'mayQuorumBeSlow', target: 'toleratingOverload' },
       { guard: 'hasLostQuorum', target, reenter: true, actions: 'raiseQuorumLost' },
       { target, reenter: true },
     ],
@@ -40,7 +40,7 @@ export const leadership = chart.createStateConfig({
       after: detectQuorumLoss('awaitingFirstLeader'),
     },
     electing: { meta: electingLabel, after: detectQuorumLoss('electing') },
-    awaitingSlowMembers: {
+    toleratingOverload: {
       meta: electingLabel,
       description: 'No leader is known, but the overloaded daemon may only be missing the responses.',
       always: { guard: not('mayQuorumBeSlow'), target: 'electing' },

@@ -15,11 +15,11 @@ export const placement = chart.createStateConfig({
       meta: stable(),
       always: [
         { guard: 'hasShortage', target: 'awaitingResources' },
-        { guard: and(['hasContainerToLaunch', 'isFailingOver']), target: 'awaitingFailover' },
+        { guard: and(['hasContainerToLaunch', 'isFailingOver']), target: 'delayingLaunch' },
         { guard: 'hasContainerToLaunch', target: 'awaitingOffers' },
       ],
     },
-    awaitingFailover: {
+    delayingLaunch: {
       meta: waiting('Jupyter to fail over before a replacement is launched', advice.retries),
       description: 'Delays the replacement briefly, to leave the CPU to the starting Jupyter and its kernels.',
       always: { guard: or(['hasShortage', not('hasContainerToLaunch')]), target: 'allPlaced' },

@@ -256,7 +256,7 @@ export const membershipMachine = setup({
         { guard: 'isAdding', target: 'addingLearner' },
         { guard: 'isStarting', target: 'startingMember' },
         { guard: 'isPromoting', target: 'promotingLearner' },
-        { guard: 'isReplacing', target: 'replacingContainer' },
+        { guard: 'isReplacing', target: 'evictingRemovedMember' },
         { guard: 'isPartial', target: 'awaitingContainer' },
         { target: 'deferringChange' },
       ],
@@ -292,7 +292,7 @@ export const membershipMachine = setup({
       on: relistOnChange,
       after: { startEtcdMs: 'listingMembers' },
     },
-    replacingContainer: {
+    evictingRemovedMember: {
       meta: waiting('Mesos to kill the container whose member was removed', advice.retries),
       entry: ['reportMembershipStep', 'requestReplacement'],
       on: relistOnChange,

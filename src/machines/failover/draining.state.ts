@@ -30,9 +30,9 @@ export const drainingRequests = failover.createStateConfig({
     onError: { target: 'closed', actions: reportError('route.drain_failed') },
   },
   after: { awaitGatewaysMs: { target: 'closed', actions: reportTimeout('route.drain_failed') } },
-  initial: 'awaitingGateways',
+  initial: 'delayingProbe',
   states: {
-    awaitingGateways: { description: 'Idle gateways confirm before a probe is needed.', after: { drainProbeAfterMs: 'probingOldLeader' } },
+    delayingProbe: { description: 'Idle gateways confirm before a probe is needed.', after: { drainProbeAfterMs: 'probingOldLeader' } },
     probingOldLeader: {
       description: 'Requests to a frozen or partitioned container never finish.',
       invoke: {

@@ -46,15 +46,15 @@ export const failoverMachine = failover.createMachine({
             input: ({ context }) => ({ node: routedNodeOf(context) }),
             onDone: [
               { guard: ({ event }) => event.output === 'down', target: '#failover.closingRoute', actions: 'reportJupyterDown' },
-              { guard: withEvent('isResponsiveAgain'), target: 'responsive', actions: ['resetMissedProbes', 'notifyRouteOpen'] },
-              { guard: ({ event }) => event.output === 'responsive', target: 'responsive', actions: 'resetMissedProbes' },
-              { target: 'responsive', actions: 'countMissedProbe' },
+              { guard: withEvent('isResponsiveAgain'), target: 'awaitingNextProbe', actions: ['resetMissedProbes', 'notifyRouteOpen'] },
+              { guard: ({ event }) => event.output === 'responsive', target: 'awaitingNextProbe', actions: 'resetMissedProbes' },
+              { target: 'awaitingNextProbe', actions: 'countMissedProbe' },
             ],
-            onError: { target: 'responsive', actions: 'countMissedProbe' },
+            onError: { target: 'awaitingNextProbe', actions: 'countMissedProbe' },
           },
-          after: { jupyterProbeMs: { target: 'responsive', actions: 'countMissedProbe' } },
+          after: { jupyterProbeMs: { target: 'awaitingNextProbe', actions: 'countMissedProbe' } },
         },
-        responsive: {
+        awaitingNextProbe: {
           always: [
             {
               guard: ({ context }) => context.missedProbes >= limits.jupyterMissesToRestart,

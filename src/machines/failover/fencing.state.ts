@@ -96,9 +96,9 @@ const oldJupyter = failover.createStateConfig({
 
 /** Moves the serving lease to the leader. */
 const newLease = failover.createStateConfig({
-  initial: 'withheld',
+  initial: 'awaitingGracefulStop',
   states: {
-    withheld: {
+    awaitingGracefulStop: {
       description: 'A new leader gets the lease at once. If the leader is unchanged, no container gets it until the old Jupyter stops.',
       always: [
         { guard: 'hasNextHolder', target: 'granting' },
@@ -121,14 +121,14 @@ const newLease = failover.createStateConfig({
         onDone: { target: 'granted', actions: { type: 'noteUnroutedHost', params: ({ event }) => event.output } },
         onError: { target: 'retryingGrant', actions: reportError('jupyter.lease_failed') },
       },
-      on: onLeaderChange('withheld'),
+      on: onLeaderChange('awaitingGracefulStop'),
       after: { grantLeaseMs: { target: 'retryingGrant', actions: reportTimeout('jupyter.lease_failed') } },
     },
     retryingGrant: retryState('awaitingLeader', grantLabel),
     granted: {
       meta: stable({ name: 'serving lease granted' }),
       always: [
-        { guard: 'hasOtherNextHolder', target: 'withheld' },
+        { guard: 'hasOtherNextHolder', target: 'awaitingGracefulStop' },
         { guard: and([not('hasLeader'), not('hasOldJupyter')]), target: 'awaitingLeader' },
       ],
     },

@@ -663,7 +663,7 @@ export const mutants: readonly Mutant[] = [
     'cluster/hostnames.region',
     'names-not-audited',
     'hosts tables that other hands have changed stay wrong',
-    "{ guard: 'hasNamesToAudit', target: 'auditing' },\n",
+    "{ guard: 'hasNamesToAudit', target: 'republishing' },\n",
     '',
   ),
   part(
@@ -770,7 +770,7 @@ export const mutants: readonly Mutant[] = [
     'cluster/placement.region',
     'launch-before-jupyter',
     'the replacement of a dead leader takes the processor from the Jupyter that users wait for',
-    "        { guard: and(['hasContainerToLaunch', 'isFailingOver']), target: 'awaitingFailover' },\n",
+    "        { guard: and(['hasContainerToLaunch', 'isFailingOver']), target: 'delayingLaunch' },\n",
     '',
   ),
   part(

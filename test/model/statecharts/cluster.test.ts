@@ -556,10 +556,10 @@ describeStatechart(clusterMachine.provide({ delays: { overloadGraceMs } }) as un
       if (!isManaging(step)) return;
       const { reports, shortage, leader, route } = contextOf(step);
       const isSeeking = step.to.matches({ managing: { placement: 'awaitingOffers' } });
-      const isLetting = step.to.matches({ managing: { placement: 'awaitingFailover' } });
+      const isLetting = step.to.matches({ managing: { placement: 'delayingLaunch' } });
       const lacksOne = reportsOf(step).some(({ phase }) => phase === 'wanted');
       assert.equal(isSeeking || isLetting, lacksOne && shortage === '');
-      if (isLetting && !step.from.matches({ managing: { placement: 'awaitingFailover' } })) {
+      if (isLetting && !step.from.matches({ managing: { placement: 'delayingLaunch' } })) {
         const isServed = Object.values(reports).some(({ taskId, phase }) => taskId === route.container && phase !== 'lost');
         assert.ok(leader?.taskId !== route.container || !isServed);
       }
@@ -654,7 +654,7 @@ describeStatechart(clusterMachine.provide({ delays: { overloadGraceMs } }) as un
       let has: Record<string, string> = {};
       return (step) => {
         // The result of an audit replaces what was known, but only once the audit has finished.
-        const isAudited = step.from.matches({ managing: { hostnames: 'auditing' } }) && !step.to.matches({ managing: { hostnames: 'auditing' } });
+        const isAudited = step.from.matches({ managing: { hostnames: 'republishing' } }) && !step.to.matches({ managing: { hostnames: 'republishing' } });
         if (isAudited && (step.move?.kind === 'wait' || step.answered?.slot === 'publishNames')) has = {};
         // All containers have died with their tables, although the model reuses their task ids.
         if (step.answered?.slot === 'clearNames' && step.move?.kind === 'answer') has = {};
@@ -680,7 +680,7 @@ describeStatechart(clusterMachine.provide({ delays: { overloadGraceMs } }) as un
             nodes.map(({ taskId }) => taskId).toSorted(),
             present
               .map(({ taskId }) => taskId)
-              .filter((taskId) => has[taskId] !== table || step.to.matches({ managing: { hostnames: 'auditing' } }))
+              .filter((taskId) => has[taskId] !== table || step.to.matches({ managing: { hostnames: 'republishing' } }))
               .toSorted(),
           );
           assert.ok(nodes.length > 0);

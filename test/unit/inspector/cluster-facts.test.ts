@@ -174,7 +174,7 @@ test('a cluster is healthy only if its members, leader, hostnames, route, storag
     [false, false, false, false, false, false],
   );
   assert.equal(isHealthyWith('session', 'subscribing'), false, 'no master can be reached');
-  assert.equal(isHealthyWith('hostnames', 'auditing'), true, 'an audit of the hostnames is routine');
+  assert.equal(isHealthyWith('hostnames', 'republishing'), true, 'an audit of the hostnames is routine');
   assert.equal(facts(snapshotOf({ reports, healthy, route: { epoch: 4, container: 'c-s1-g1-i1' } })).whole, false);
   assert.equal(facts(snapshotOf({ reports, healthy, size: 4 })).whole, false);
   const before = facts(snapshotOf({}, {}, 'acquiringLease'));
