@@ -77,4 +77,33 @@ for thread in threads: thread.join()
 print(len(threads))`);
     assert.ok(Number(started) > 512 && Number(started) < 1_024, started);
   });
+
+  for (const [what, start] of Object.entries({
+    threads: 'threading.Thread(target=done.wait).start()',
+    processes: 'children.append(subprocess.Popen(["sleep", "600"]))',
+  }))
+    test(`a cell that keeps starting ${what} leaves room for etcd, sshd and Jupyter`, async () => {
+      const id = await leader();
+      const run = await startKernel(world, `${what}.ipynb`);
+      await run(`import subprocess, threading, time
+children, done, refused = [], threading.Event(), threading.Event()
+def take_all():
+    while not done.is_set():
+        try: ${start}
+        except (OSError, RuntimeError): refused.set(); time.sleep(0.001)
+taker = threading.Thread(target=take_all); taker.start(); refused.wait()`);
+      // Each login starts several processes, and the concurrent writes make etcd start threads.
+      const logins = 'for k in $(seq 8); do ssh "$(hostname)" sleep 1 & all="$all $!"; done';
+      const writes = 'for k in $(seq 4); do etcdctl put "limit/$k" x & all="$all $!"; done';
+      const script = `${logins}; ${writes}; for pid in $all; do wait "$pid" || exit; done; etcdctl del --prefix limit/`;
+      const { status: exitCode, out, err } = await inside(id, script, '0:0');
+      assert.deepEqual([exitCode, out], [0, 'OK\nOK\nOK\nOK\n4\n'], err);
+      await api(world, 'PUT', `contents/${what}.txt`, { type: 'file', format: 'text', content: 'saved' });
+      const login = await inside(id, '/usr/lib/regent/expendable true');
+      assert.match(login.err, /limit of processes/);
+
+      await run('done.set(); taker.join()\nfor child in children: child.kill(); child.wait()');
+      await until('the cell can start a process again', async () => (await run('!echo again').catch(() => '')) === 'again', 20_000, 100);
+      assert.equal(await (await startKernel(world, 'next.ipynb'))('print(6 * 7)'), '42');
+    });
 }

@@ -1,0 +1,68 @@
+"""
+Keeps a part of the container's process limit for etcd, sshd and Jupyter.
+
+Idle threads occupy the reserve. When Linux refuses a fork, the user's programs are barred from forking, and the threads exit. Go retries
+a refused thread for 0.2 s, so etcd survives the interval. A child cgroup is no option, because Docker mounts the cgroups read-only. Nor
+is a fixed RLIMIT_NPROC, which counts the account's processes on the whole host.
+"""
+
+import os
+import select
+import signal
+import threading
+import time
+from contextlib import suppress
+from pathlib import Path
+from resource import RLIMIT_NPROC, prlimit
+
+RESERVE = 128
+# The user's programs may fork again once this many more would fit.
+MARGIN = 16
+POLL_S = 0.05
+# While this exists, `expendable` starts no program.
+IN_USE = Path("/run/regent/process-reserve/in-use")
+# `as-notebook-service` runs Jupyter and the kernel supervisor this far below the other services.
+JUPYTER_NICENESS = 5
+
+
+def _allow_forks(is_allowed: bool) -> bool:
+    """Applies to this account's processes. Jupyter's are never barred. Returns whether any has changed."""
+    exempt, has_changed = os.getpriority(os.PRIO_PROCESS, 0) + JUPYTER_NICENESS, False
+    for pid in {int(name) for name in os.listdir("/proc") if name.isdigit()} - {os.getpid()}:
+        with suppress(OSError):
+            soft, hard = prlimit(pid, RLIMIT_NPROC)
+            if bool(soft) != is_allowed and (is_allowed or os.getpriority(os.PRIO_PROCESS, pid) != exempt):
+                prlimit(pid, RLIMIT_NPROC, (hard if is_allowed else 0, hard))
+                has_changed = True
+    return has_changed
+
+
+def guard(cgroup: Path, limit: int) -> None:
+    events = os.open(cgroup / "pids.events", os.O_RDONLY)
+    while True:
+        while int((cgroup / "pids.current").read_text()) + RESERVE + MARGIN > limit:
+            time.sleep(POLL_S)
+        os.pread(events, 64, 0)
+        released = threading.Event()
+        for _ in range(RESERVE):
+            threading.Thread(target=released.wait, daemon=True).start()
+        IN_USE.unlink(missing_ok=True)
+        _allow_forks(True)
+        select.select([], [], [events])
+        IN_USE.touch()
+        # A child that is born during a pass may have inherited the old limit.
+        while _allow_forks(False):
+            pass
+        released.set()
+        print(f"the container has reached its limit of {limit} processes and threads", flush=True)
+
+
+def main() -> None:
+    for cgroup in (Path("/sys/fs/cgroup/pids"), Path("/sys/fs/cgroup")):
+        if (cgroup / "pids.max").exists() and (limit := (cgroup / "pids.max").read_text().strip()).isdigit():
+            guard(cgroup, int(limit))
+    signal.pause()
+
+
+if __name__ == "__main__":
+    main()
