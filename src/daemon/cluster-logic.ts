@@ -1,6 +1,7 @@
 /** Provides the cluster statechart with the real adapters and the settings. */
 import { setTimeout as delay } from 'node:timers/promises';
 import { createActor, type Actor, type ActorOptions } from 'xstate';
+import { diskWaitReader, probeFolder, writeProbe } from '../adapters/disk-waits.ts';
 import { readLoadCounters } from '../adapters/load-counters.ts';
 import { createJobStore } from '../adapters/ssh/jobs.ts';
 import { stretchAdapterTimeouts } from '../adapters/timeouts.ts';
@@ -40,6 +41,7 @@ export function createClusterActor(settings: DaemonSettings, adapters: Adapters,
   let isAnnounced = false;
   const need = { cpusMillis: Math.round(settings.cpus * 1000), memMillis: (settings.mem ?? externalMesosMemoryMib) * 1000 };
   const isOverloaded = (): boolean => isHostOverloaded(actor.getSnapshot());
+  const readDiskWaitMs = diskWaitReader(() => writeProbe(probeFolder(settings.name, settings.keyFile)));
   const machine = composeCluster(
     {
       store: {
@@ -78,7 +80,7 @@ export function createClusterActor(settings: DaemonSettings, adapters: Adapters,
       },
       jobs: createJobStore(shell.askJobs, store),
       preferredJobHost: () => (settings.keepsJobsWithJupyter === true ? actor.getSnapshot().context.route.container : null),
-      readLoad: readLoadCounters,
+      readLoad: () => readLoadCounters(readDiskWaitMs()),
       isOverloaded,
       mayRegainLease: settings.mayRegainLease === true,
       random: Math.random,

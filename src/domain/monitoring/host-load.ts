@@ -7,7 +7,7 @@ export interface LoadCounters {
   /** How long the daemon has run, and how long it was runnable without a CPU. */
   readonly cpuRunMs: number;
   readonly cpuWaitMs: number;
-  /** How long all of the host's active processes were waiting for I/O at once. */
+  /** How long all of the host's active processes were waiting for I/O at once, while the cluster's disk was slow. */
   readonly diskWaitMs: number;
   /** How long the average CPU has run processes of lowered priority, such as kernels. */
   readonly nicedMs: number;
