@@ -6,7 +6,7 @@ import { sendParent, setup } from 'xstate';
 import { createEvent, type RegentEvent } from '../../domain/events/catalog.ts';
 import type { Pressure } from '../../domain/monitoring/host-load.ts';
 import { delaysOf } from '../shared/delays.ts';
-import type { LoadChanged, PressureMeasured } from '../shared/events.ts';
+import type { LoadChanged, PressureFailed, PressureMeasured } from '../shared/events.ts';
 import { stable, waiting, type StateMeta } from '../shared/labels.ts';
 import { limits } from '../shared/limits.ts';
 import { withEvent } from '../shared/params.ts';
@@ -16,7 +16,7 @@ import { callbackSlot } from '../shared/slots.ts';
 const normalLabel = stable({ name: 'load is normal' });
 
 export const loadMachine = setup({
-  types: { events: {} as PressureMeasured, meta: {} as StateMeta, tags: {} as 'overloaded' },
+  types: { events: {} as PressureMeasured | PressureFailed, meta: {} as StateMeta, tags: {} as 'overloaded' },
   actors: { watchPressure: callbackSlot<{ everyMs: number }>('watchPressure') },
   actions: {
     notify: sendParent((_, isOverloaded: boolean): LoadChanged => ({ type: 'load.changed', isOverloaded })),
@@ -33,6 +33,7 @@ export const loadMachine = setup({
     input: { everyMs: limits.loadSampleMs },
     onError: { actions: reportError('host.load_unknown') },
   },
+  on: { 'pressure.failed': { actions: reportError('host.load_unknown') } },
   initial: 'normal',
   states: {
     normal: {

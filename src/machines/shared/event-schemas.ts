@@ -17,12 +17,14 @@ import type {
   ClusterToWatch,
   ContainerToNodeWatch,
   NodeWatchToContainer,
+  PressureFailed,
   PressureMeasured,
 } from './events.ts';
 
 type KnownEvent =
   | ClusterEvent
   | PressureMeasured
+  | PressureFailed
   | ClusterToContainer
   | ClusterToFailover
   | ClusterToMembership
@@ -191,6 +193,7 @@ const fields: Fields = {
   'offers.received': { offers: list(offer) },
   'offers.revive': {},
   'offers.suppress': {},
+  'pressure.failed': { error: text },
   'pressure.measured': { resource: oneOf('cpu', 'disk'), waitMsPerS: amount, isSevere: flag },
   'quorum.lost': {},
   'roster.changed': {

@@ -16,6 +16,7 @@ import type { Pressure } from '../../domain/monitoring/host-load.ts';
 type Decided = { type: 'decision'; sentence: string };
 
 export type PressureMeasured = { type: 'pressure.measured' } & Pressure;
+export type PressureFailed = { type: 'pressure.failed'; error: string };
 /** Load → cluster → container. */
 export type LoadChanged = { type: 'load.changed'; isOverloaded: boolean };
 

@@ -191,3 +191,18 @@ test('a container in which Jupyter failed to start during an overload is kept if
   assert.notEqual(world.leader, leader);
   assert.deepEqual(world.eventsOf('container.evicting'), []);
 });
+
+test('counters that cannot be read are reported once, and an overload is noticed when they return', async (t) => {
+  let isBroken = true;
+  const compose: typeof composeCluster = (ports, options) =>
+    composeCluster(ports, { ...options, readLoad: () => (isBroken ? assert.fail('no counters') : options.readLoad()) });
+  const world = await healthyWorld(t, { compose });
+  await world.run(20_000);
+  assert.deepEqual(
+    world.eventsOf('host.load_unknown').map(({ fields }) => fields),
+    [{ reason: 'no counters' }],
+  );
+  isBroken = false;
+  slowDown(world, 60_000);
+  await awaitState(world, 30_000, () => isOverloaded(world));
+});

@@ -6,7 +6,10 @@ import { describeStatechart, fieldsOf } from './statechart.ts';
 
 describeStatechart(loadMachine, {
   inputs: [undefined],
-  events: () => [true, false].map((isSevere) => ({ type: 'pressure.measured', resource: 'cpu', waitMsPerS: 900, isSevere })),
+  events: () => [
+    ...[true, false].map((isSevere) => ({ type: 'pressure.measured', resource: 'cpu', waitMsPerS: 900, isSevere })),
+    { type: 'pressure.failed', error: 'no counters' },
+  ],
   answers: { watchPressure: () => [] },
   rests: ['normal'],
   goesOn: ['watchPressure'],
@@ -15,7 +18,8 @@ describeStatechart(loadMachine, {
       let untilMs = 0;
       let wasOverloaded = false;
       return ({ move, atMs, told, to }) => {
-        if (move?.kind === 'event' && (wasOverloaded || move.event['isSevere'] === true)) untilMs = atMs + limits.overloadHoldMs;
+        const isPressure = move?.kind === 'event' && move.event.type === 'pressure.measured';
+        if (isPressure && (wasOverloaded || move.event['isSevere'] === true)) untilMs = atMs + limits.overloadHoldMs;
         const isOverloaded = atMs < untilMs;
         const changes = told.filter(({ type }) => type === 'load.changed');
         assert.deepEqual(changes, isOverloaded === wasOverloaded ? [] : [{ type: 'load.changed', isOverloaded }]);
