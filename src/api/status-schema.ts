@@ -104,6 +104,7 @@ export const statusSchema = s.object<ClusterStatus>({
         kernels: messages('Their notebooks'),
         timeoutMs: s.integer(),
         isSaving: s.optional(s.boolean()),
+        missingMib: s.optional(s.integer('Present while their variables do not fit on the share; 0 if the amount is unknown')),
       }),
       'Present while the planned removal of a container waits for kernels that are busy, or that save their variables',
     ),

@@ -8,6 +8,7 @@ import { waitsOf } from '../inspector/waits.ts';
 import { version } from '../util/installation.ts';
 import { managementOf } from '../machines/cluster/disk-guard.ts';
 import { kernelWaitMs } from '../machines/cluster/maintenance.actions.ts';
+import { awaitedMibOf } from '../machines/kernels/evacuation.machine.ts';
 import type { DaemonContext } from './context.ts';
 import { labUrl } from './lab-url.ts';
 
@@ -17,7 +18,9 @@ export function statusOf(daemon: DaemonContext): ClusterStatus {
   const containers = Object.values(facts.containers);
   const nameOf = (slot: number | string): string => facts.containers[slot]?.name ?? facts.containers[slot]?.taskId ?? `slot ${slot}`;
   const { removal, busyKernels } = snapshot.context;
-  const isSaving = snapshot.children.evacuation?.getSnapshot().hasTag('saving') === true;
+  const evacuation = snapshot.children.evacuation?.getSnapshot();
+  const isSaving = evacuation?.hasTag('saving') === true;
+  const missingMib = evacuation === undefined ? null : awaitedMibOf(evacuation.context);
   return {
     name: facts.name,
     size: facts.size,
@@ -51,6 +54,7 @@ export function statusOf(daemon: DaemonContext): ClusterStatus {
           kernels: busyKernels,
           timeoutMs: kernelWaitMs(snapshot.context),
           ...(isSaving && { isSaving }),
+          ...(missingMib !== null && { missingMib }),
         },
       }),
     electionTimes: electionTimes(daemon.settings),

@@ -40,10 +40,12 @@ function variablesOf(reasons: unknown): readonly UnsavedVariable[] {
   return all.length > maxVariables ? [...variables, { name: '*', reason: `${all.length - maxVariables} more` }] : variables;
 }
 
-function parseSaved(text: string): SavedKernels | null {
+function parseSaved(text: string, mayWait: boolean): SavedKernels | null {
   try {
-    const { saved, failed, unsaved } = JSON.parse(text) as { saved: readonly unknown[]; failed: unknown; unsaved?: unknown };
+    const { saved, failed, unsaved, missingBytes, isBusy } = JSON.parse(text) as Entry & { saved: readonly unknown[] };
     return {
+      ...(mayWait && isBusy === true && { isBusy }),
+      ...(Number.isSafeInteger(missingBytes) && { missingBytes: Math.max(0, missingBytes as number) }),
       saved: entriesOf(saved.map((id) => ({ id }))).map(({ id }) => id),
       failed: entriesOf(failed).map(({ id, reason }) => ({ id, reason: reasonOf(reason) })),
       ...(unsaved !== undefined && { unsaved: entriesOf(unsaved).map(({ id, variables }) => ({ id, variables: variablesOf(variables) })) }),
@@ -68,10 +70,10 @@ export function kernelCommands(pool: ConnectionPool): Pick<NodeShell, 'listKerne
       return output === '' ? [] : (parseKernels(output) ?? invalid(node));
     },
 
-    async saveKernels(node, { withinMs, extraMs }, signal) {
+    async saveKernels(node, { withinMs, extraMs, mayWait = false }, signal) {
       const seconds = [withinMs, extraMs].map((ms) => String(Math.floor(ms / 1_000)));
-      const output = await pool.run(node, 'saving variables', script('kernels', 'save', ...seconds), signal);
-      return output === '' ? { saved: [], failed: [] } : (parseSaved(output) ?? invalid(node));
+      const output = await pool.run(node, 'saving variables', script('kernels', 'save', ...seconds, String(mayWait)), signal);
+      return output === '' ? { saved: [], failed: [] } : (parseSaved(output, mayWait) ?? invalid(node));
     },
 
     async endKernels(node, signal) {

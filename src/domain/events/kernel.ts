@@ -1,4 +1,5 @@
 /** Kernels in containers that are removed on purpose, and the roster of the containers that may run kernels. */
+import { describeMissingSpace } from '../jupyter/kernels.ts';
 import { defineEvent, task, taskAndReason } from './define.ts';
 
 const taskAndKernels = { ...task, kernels: 'strings' } as const;
@@ -8,6 +9,11 @@ export const kernelEvents = {
     'info',
     { ...taskAndKernels, timeoutSeconds: 'number' },
     (f) => `waiting up to ${f.timeoutSeconds} s for busy kernels in ${f.taskId}: ${f.kernels.join(', ')}`,
+  ),
+  'kernel.space_awaited': defineEvent(
+    'warning',
+    { ...taskAndKernels, missingMib: 'number', timeoutSeconds: 'number' },
+    (f) => `waiting up to ${f.timeoutSeconds} s for ${describeMissingSpace(f.missingMib)}, to save ${f.kernels.join(', ')} in ${f.taskId}`,
   ),
   'kernel.interrupted': defineEvent(
     'warning',

@@ -27,6 +27,8 @@ export interface LostVariable extends UnsavedVariable {
 export interface SaveDeadline {
   readonly withinMs: number;
   readonly extraMs: number;
+  /** Whether a busy kernel postpones the save, instead of being interrupted. */
+  readonly mayWait?: boolean;
 }
 
 export interface SavedKernels {
@@ -35,6 +37,10 @@ export interface SavedKernels {
   readonly failed: readonly { readonly id: string; readonly reason: string }[];
   /** The variables that saved or failed kernels have left out. An image before 0.7.0 does not report them. */
   readonly unsaved?: readonly { readonly id: string; readonly variables: readonly UnsavedVariable[] }[];
+  /** An estimate of the space that these need beyond what the share has. An image before 0.8.0 gives none. */
+  readonly missingBytes?: number;
+  /** Nothing was saved, because of `mayWait`. */
+  readonly isBusy?: boolean;
 }
 
 export type PlannedCause = Exclude<RemovalCause, 'failure'>;
@@ -48,6 +54,8 @@ export interface KernelWait {
   readonly timeoutMs: number;
   /** Present while the kernels save their variables. */
   readonly isSaving?: boolean;
+  /** Present while their variables do not fit on the share; 0 if the amount is unknown. */
+  readonly missingMib?: number;
 }
 
 /** The longest delay that a timer takes, about 24 days. */
@@ -60,3 +68,19 @@ export function isKernelWaitMs(value: unknown): value is number {
 }
 
 export const labelOf = ({ id, notebook }: Kernel): string => notebook ?? `kernel ${id}`;
+
+export const labelIn = (kernels: readonly Kernel[], id: string): string =>
+  labelOf(kernels.find((kernel) => kernel.id === id) ?? { id, notebook: null, busy: false });
+
+export function lostVariablesOf({ failed, unsaved = [] }: SavedKernels, kernels: readonly Kernel[]): readonly LostVariable[] {
+  const unnamed = failed.map(({ id, reason }) => ({ id, variables: [{ name: '*', reason }] }));
+  const byKernel = new Map([...unnamed, ...unsaved].map(({ id, variables }) => [id, variables]));
+  return [...byKernel].flatMap(([id, variables]) => variables.map((variable) => ({ kernel: labelIn(kernels, id), ...variable })));
+}
+
+/** Matches the text, so that it also holds for the kernels that an upgrade moves. What an earlier move has lost is "not restored". */
+export const lacksSpace = ({ reason }: UnsavedVariable): boolean =>
+  /^(?!not restored).*(not enough free space on the share|No space left on device|Disk quota exceeded)/.test(reason);
+
+export const describeMissingSpace = (missingMib: number): string =>
+  `${missingMib > 0 ? `about ${missingMib} MiB ` : ''}more free space on the share`;

@@ -1,11 +1,14 @@
 /**
- * Prepares a container for its planned removal: waits for its busy kernels up to a timeout, then has their variables saved. It stores
- * nothing, so a restarted daemon begins again.
+ * Prepares a container for its planned removal: waits for its busy kernels, then has their variables saved, and waits again if these do not
+ * fit on the share. One timeout bounds both waits. It stores nothing, so a restarted daemon begins again.
  */
-import { assign, enqueueActions, or, sendParent, setup } from 'xstate';
+import { and, assign, enqueueActions, not, or, sendParent, setup } from 'xstate';
 import { createEvent, type RegentEvent } from '../../domain/events/catalog.ts';
 import {
+  labelIn,
   labelOf,
+  lacksSpace,
+  lostVariablesOf,
   maxKernelWaitMs,
   type Kernel,
   type SaveDeadline,
@@ -27,12 +30,20 @@ export interface EvacuationInput extends ReachableNode {
 interface EvacuationContext extends EvacuationInput {
   /** The kernels that the latest successful poll found. */
   readonly kernels: readonly Kernel[];
-  /** Consecutive polls that found no busy kernel, and consecutive polls that failed. */
-  readonly quietPolls: number;
+  /** The polls without a busy kernel that must still precede a save. */
+  readonly pollsLeft: number;
+  /** Consecutive polls that failed. */
   readonly failures: number;
+  /** The space that the latest save lacked: 0 if the amount is unknown, `null` if none has lacked any. */
+  readonly missingMib: number | null;
+  /** The timeout may expire during a save, which it must not abort. */
+  readonly isOverdue: boolean;
 }
 
 const busyOf = (kernels: readonly Kernel[]): readonly string[] => kernels.filter(({ busy }) => busy).map(labelOf);
+
+/** The space that the removal waits for, unless it waits for a cell. */
+export const awaitedMibOf = ({ kernels, missingMib }: EvacuationContext): number | null => (busyOf(kernels).length > 0 ? null : missingMib);
 
 /** How much longer a save may take while it makes progress. */
 const extraSaveMs = ({ timeoutMs }: EvacuationInput): number => Math.min(timeoutMs, maxKernelWaitMs - limits.kernelSaveMs);
@@ -41,6 +52,8 @@ function lossEvent(taskId: string, lost: readonly LostVariable[]): RegentEvent {
   const list = (key: keyof LostVariable): readonly string[] => lost.map((variable) => variable[key]);
   return createEvent('kernel.variables_lost', { taskId, kernels: list('kernel'), variables: list('name'), reasons: list('reason') });
 }
+
+const retryLater = { type: 'retryAfterPolls', params: limits.kernelSpacePolls } as const;
 
 export const evacuationMachine = setup({
   types: { input: {} as EvacuationInput, context: {} as EvacuationContext, meta: {} as StateMeta },
@@ -51,25 +64,35 @@ export const evacuationMachine = setup({
   actions: {
     report: sendParent((_, event: RegentEvent) => reported(event)),
     countFailure: assign({ failures: ({ context }) => Math.min(context.failures + 1, limits.kernelPollFailures) }),
-    noteKernels: enqueueActions(({ context: { taskId, timeoutMs, kernels: before, quietPolls }, enqueue }, kernels: readonly Kernel[]) => {
+    noteKernels: enqueueActions(({ context: { taskId, timeoutMs, kernels: before, pollsLeft }, enqueue }, kernels: readonly Kernel[]) => {
       const busy = busyOf(kernels);
-      enqueue.assign({ kernels, failures: 0, quietPolls: busy.length === 0 ? quietPolls + 1 : 0 });
+      enqueue.assign({ kernels, failures: 0, pollsLeft: busy.length === 0 ? pollsLeft - 1 : limits.kernelQuietPolls });
       if (busy.length === 0 || busy.join() === busyOf(before).join()) return;
       enqueue.sendParent({ type: 'kernels.awaited', kernels: busy } satisfies EvacuationToCluster);
       enqueue.sendParent(reported(createEvent('kernel.awaited', { taskId, kernels: busy, timeoutSeconds: Math.ceil(timeoutMs / 1_000) })));
     }),
+    awaitSpace: enqueueActions(({ context, enqueue }, result: SavedKernels) => {
+      const { taskId, timeoutMs } = context;
+      const lacking = lostVariablesOf(result, context.kernels).filter(lacksSpace);
+      const kernels = [...new Set(lacking.map(({ kernel }) => kernel))];
+      const missingMib = Math.ceil((result.missingBytes ?? 0) / 2 ** 20);
+      enqueue.assign({ missingMib });
+      enqueue.sendParent({ type: 'kernels.awaited', kernels } satisfies EvacuationToCluster);
+      const fields = { taskId, kernels, missingMib, timeoutSeconds: Math.ceil(timeoutMs / 1_000) };
+      if (context.missingMib === null) enqueue.sendParent(reported(createEvent('kernel.space_awaited', fields)));
+    }),
+    retryAfterPolls: assign((_, pollsLeft: number) => ({ pollsLeft, failures: 0 })),
     reportInterrupted: enqueueActions(({ context: { taskId, kernels }, enqueue }) => {
       const busy = busyOf(kernels);
       if (busy.length > 0) enqueue.sendParent(reported(createEvent('kernel.interrupted', { taskId, kernels: busy })));
     }),
-    reportSaved: enqueueActions(({ context: { taskId, kernels }, enqueue }, { saved, failed, unsaved = [] }: SavedKernels) => {
-      const label = (id: string): string => labelOf(kernels.find((kernel) => kernel.id === id) ?? { id, notebook: null, busy: false });
+    reportSaved: enqueueActions(({ context: { taskId, kernels }, enqueue }, result: SavedKernels) => {
+      const { saved, failed } = result;
+      const label = (id: string): string => labelIn(kernels, id);
       if (saved.length > 0) enqueue.sendParent(reported(createEvent('kernel.saved', { taskId, kernels: saved.map(label) })));
       const reason = failed.map((failure) => `${label(failure.id)}: ${failure.reason}`).join('; ');
       if (failed.length > 0) enqueue.sendParent(reported(createEvent('kernel.save_failed', { taskId, reason })));
-      const unnamed = failed.map((failure) => ({ id: failure.id, variables: [{ name: '*', reason: failure.reason }] }));
-      const byKernel = new Map([...unnamed, ...unsaved].map(({ id, variables }) => [id, variables]));
-      const lost = [...byKernel].flatMap(([id, variables]) => variables.map((variable) => ({ kernel: label(id), ...variable })));
+      const lost = lostVariablesOf(result, kernels);
       if (lost.length > 0) enqueue.sendParent(reported(lossEvent(taskId, lost)));
     }),
     reportAllLost: sendParent(({ context: { taskId, kernels } }) => {
@@ -80,7 +103,10 @@ export const evacuationMachine = setup({
     noteSaving: sendParent(({ context }): EvacuationToCluster => ({ type: 'kernels.awaited', kernels: context.kernels.map(labelOf) })),
   },
   guards: {
-    isQuiet: ({ context }) => context.quietPolls >= limits.kernelQuietPolls,
+    isQuiet: ({ context }) => context.pollsLeft <= 0,
+    isOverdue: ({ context }) => context.isOverdue,
+    hasLackedSpace: ({ context }) => context.missingMib !== null,
+    canAwaitSpace: ({ context }, result: SavedKernels) => !context.isOverdue && lostVariablesOf(result, context.kernels).some(lacksSpace),
     /** Whether too many polls have failed. Failed polls never shorten the wait for a kernel that was seen busy. */
     isUnobservable: ({ context }) => context.failures >= limits.kernelPollFailures && busyOf(context.kernels).length === 0,
   },
@@ -92,13 +118,14 @@ export const evacuationMachine = setup({
   },
 }).createMachine({
   id: 'evacuation',
-  context: ({ input }) => ({ ...input, kernels: [], quietPolls: 0, failures: 0 }),
+  context: ({ input }) => ({ ...input, kernels: [], pollsLeft: limits.kernelQuietPolls, failures: 0, missingMib: null, isOverdue: false }),
+  after: { kernelWait: { actions: assign({ isOverdue: true }) } },
   initial: 'awaitingKernels',
   states: {
     awaitingKernels: {
-      meta: waiting('the running cells to finish', advice.shortenWait),
+      meta: waiting('the running cells to finish, or space for their variables', advice.shortenWait),
       description: 'A kernel is briefly idle between two queued cells, so several polls must agree.',
-      after: { kernelWait: { target: 'savingVariables', actions: 'reportInterrupted' } },
+      always: { guard: 'isOverdue', target: 'savingVariables', actions: 'reportInterrupted' },
       initial: 'polling',
       states: {
         polling: {
@@ -123,16 +150,35 @@ export const evacuationMachine = setup({
     savingVariables: {
       tags: 'saving',
       meta: waiting('the kernels to save their variables', advice.storage),
-      description: 'A failure is reported, but does not keep the container.',
+      description: 'Only a lack of space keeps the container, until the timeout. Other failures are reported.',
       invoke: {
         id: 'saveKernels',
         src: 'saveKernels',
         input: ({ context }) => ({
           node: { taskId: context.taskId, address: context.address },
-          deadline: { withinMs: limits.kernelSaveMs - limits.kernelPollMs, extraMs: extraSaveMs(context) },
+          deadline: { withinMs: limits.kernelSaveMs - limits.kernelPollMs, extraMs: extraSaveMs(context), mayWait: !context.isOverdue },
         }),
-        onDone: { target: 'done', actions: { type: 'reportSaved', params: ({ event }) => event.output } },
-        onError: { target: 'done', actions: [reportTaskError('kernel.save_failed'), 'reportAllLost'] },
+        onDone: [
+          {
+            guard: ({ event }) => event.output.isBusy === true,
+            target: 'awaitingKernels',
+            actions: { type: 'retryAfterPolls', params: limits.kernelQuietPolls },
+          },
+          {
+            guard: { type: 'canAwaitSpace', params: ({ event }) => event.output },
+            target: 'awaitingKernels',
+            actions: [{ type: 'awaitSpace', params: ({ event }) => event.output }, retryLater],
+          },
+          { target: 'done', actions: { type: 'reportSaved', params: ({ event }) => event.output } },
+        ],
+        onError: [
+          {
+            guard: and(['hasLackedSpace', not('isOverdue')]),
+            target: 'awaitingKernels',
+            actions: [reportTaskError('kernel.save_failed'), retryLater],
+          },
+          { target: 'done', actions: [reportTaskError('kernel.save_failed'), 'reportAllLost'] },
+        ],
       },
       after: {
         kernelSaveNoticeMs: { actions: 'noteSaving' },

@@ -1,7 +1,7 @@
 /** Follows an operation that removes containers, and reports what happens to their kernels. */
 import type { ApiClient } from '../../api/client.ts';
 import type { EventCode } from '../../domain/events/catalog.ts';
-import { maxKernelWaitMs } from '../../domain/jupyter/kernels.ts';
+import { describeMissingSpace, maxKernelWaitMs } from '../../domain/jupyter/kernels.ts';
 import type { ClusterStatus } from '../../domain/monitoring/status.ts';
 import type { Options } from '../../config/options.ts';
 import { warn, type Output } from '../../util/output.ts';
@@ -30,15 +30,17 @@ export function kernelWaitOf(options: Options): KernelWaitRequest {
 
 export function describeKernelWait({ kernelWait, containers }: ClusterStatus): string | null {
   if (kernelWait === undefined) return null;
-  const { taskId, kernels, timeoutMs, isSaving } = kernelWait;
+  const { taskId, kernels, timeoutMs, isSaving, missingMib } = kernelWait;
   const name = containers.find((container) => container.taskId === taskId)?.name ?? taskId;
   if (isSaving === true) return `saving variables on ${name}: ${kernels.join(', ')}`;
-  return `waiting up to ${Math.ceil(timeoutMs / 1_000)} s for busy kernels on ${name}: ${kernels.join(', ')}`;
+  const awaited = missingMib === undefined ? 'busy kernels' : `${describeMissingSpace(missingMib)}, to save variables`;
+  return `waiting up to ${Math.ceil(timeoutMs / 1_000)} s for ${awaited} on ${name}: ${kernels.join(', ')}`;
 }
 
 /** Returns a status listener that prints the waits for busy kernels and their outcomes. `--quiet` does not hide lost work. */
 export function kernelReporter(output: Output): (status: ClusterStatus) => void {
-  let shown: string | null = null;
+  // A wait for space alternates with attempts to save.
+  const shown = new Set<string>();
   let printedMs: number | undefined;
   return (status) => {
     for (const { atMs, code, fields, severity, sentence } of status.decisions) {
@@ -51,8 +53,9 @@ export function kernelReporter(output: Output): (status: ClusterStatus) => void 
     }
     printedMs = status.decisions.at(-1)?.atMs ?? printedMs ?? 0;
     const waiting = describeKernelWait(status);
-    if (waiting !== null && waiting !== shown && !output.quiet) output.err(`  ${waiting}\n`);
-    shown = waiting;
+    if (waiting === null) return shown.clear();
+    if (!shown.has(waiting) && !output.quiet) output.err(`  ${waiting}\n`);
+    shown.add(waiting);
   };
 }
 

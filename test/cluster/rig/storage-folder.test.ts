@@ -1,6 +1,6 @@
 /** A cluster with `--storage`, whose folder is on the same small disk as its state. Each test continues from the last. */
 import assert from 'node:assert/strict';
-import { existsSync, mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, renameSync, rmSync, statfsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
@@ -65,6 +65,44 @@ slowTest('chaos mix loses nothing, and refuses to kill a brick', async (t) => {
   t.diagnostic(JSON.stringify(result));
   assert.equal(result.faults.length, 6);
   assert.match(result.refused.join(), /no brick/);
+});
+
+test('a drain waits until the share has room for a 96 MB array, and gives it up only at the timeout', async (t) => {
+  await using jupyter = await openJupyter();
+  const kernel = await jupyter.startKernel();
+  const run = (code: string) => eventually('the kernel answers', () => jupyter.runInKernel(kernel, code).catch(() => null));
+  await run('import numpy; big = numpy.random.rand(12_000_000); total = big.sum()');
+  const filler = join(folder, 'filler');
+  t.after(() => rmSync(filler, { force: true }));
+  /** Leaves 40 MB beyond the tenth that checkpoints keep free, and drains the kernel's agent. */
+  async function drainWithoutRoom(...options: readonly string[]) {
+    const { bavail, blocks, bsize } = statfsSync(folder);
+    await command('fallocate', ['--length', String(Math.round((bavail - blocks / 10) * bsize - 40e6)), filler]);
+    const findHost = async () => (await healthy()).containers.find(({ kernels }) => kernels?.some(({ id }) => id === kernel)) ?? null;
+    const agent = (await eventually('the status shows the kernel', findHost)).agent ?? '';
+    const result = await tryRegent('drain', agent, '--json', ...options);
+    await regent('undrain', agent);
+    return result;
+  }
+
+  const draining = drainWithoutRoom();
+  const waiting = eventually('the status shows the wait', async () => /^Kernels .* \d+ MiB.*/m.exec(await regent('status')));
+  t.diagnostic(String(await Promise.race([waiting, draining.then(({ stderr }) => assert.fail(`the drain did not wait: ${stderr}`))])));
+  assert.match(await run('import time; time.sleep(12); print("not interrupted")'), /not interrupted/);
+  rmSync(filler);
+  const { exitCode, stdout, stderr } = await draining;
+  t.diagnostic(stderr);
+  assert.match(stderr, /waiting up to 600 s for about \d+ MiB more free space on the share/);
+  assert.deepEqual([exitCode, JSON.parse(stdout).lostVariables], [0, []]);
+  assert.match(await run('print(big.sum() == total)'), /^True$/m);
+
+  await run('big = numpy.random.rand(24_000_000)');
+  const late = await drainWithoutRoom('--timeout', '40s');
+  t.diagnostic(late.stdout + late.stderr);
+  assert.ok(JSON.parse(late.stdout).tookMs > 40_000);
+  assert.equal(late.exitCode, 0);
+  assert.partialDeepStrictEqual(JSON.parse(late.stdout).lostVariables, [{ name: 'big', reason: 'not enough free space on the share' }]);
+  await jupyter.stopKernel(kernel);
 });
 
 test('the cluster recovers from a full disk on which it has lost its leader', async () => {

@@ -46,6 +46,10 @@ class MoveReport:
             temporary.write_text(json.dumps(unsaved))
             temporary.replace(self._path)
 
+    def write_space(self, needed_bytes: int, store: Store) -> None:
+        with suppress(OSError):
+            self._path.with_suffix(".space").write_text(json.dumps([needed_bytes, store.usable_bytes()]))
+
     def touch(self) -> None:
         with suppress(OSError):
             os.utime(self._path)

@@ -47,6 +47,12 @@ class Scheduler:
     def is_behind(self) -> bool:
         return self._saved_sequence < self._sequence
 
+    @property
+    def unsaved_bytes(self) -> int:
+        """The size of the variables that the latest save has pickled, but not stored."""
+        drafts = dict(self._attempts[-1].drafts) if self._attempts else {}
+        return sum(draft.size for name, draft in drafts.items() if name not in self._snapshot.entries)
+
     def cell_started(self, names: set[str]) -> None:
         """Returns when a cell that mentions these names can run."""
         if not self._attempts:

@@ -113,7 +113,10 @@ class Session:
         """The kernel supervisor calls this before the container is removed, and reads the report."""
         report = MoveReport(report_path)
         report.write(dict.fromkeys(self._variables(), UNSAVED))
-        report.write(self.save(report))
+        try:
+            report.write(self.save(report))
+        finally:
+            report.write_space(self._scheduler.unsaved_bytes, self._store)
 
     def save(self, report: MoveReport | None = None) -> dict[str, str]:
         if self._refusal:
@@ -121,7 +124,7 @@ class Session:
         self._is_saving = True
         if self._restore and self._is_report_due:
             # No cell has run since the restore. The stored checkpoint is current, and still names the lost variables.
-            return dict(self._restore.lost)
+            return {name: f"not restored ({reason})" for name, reason in self._restore.lost.items()}
         used = set(self._used)
         rebound = self._advance(self._shell.execution_count - 1)
         # The calling cell may continue.

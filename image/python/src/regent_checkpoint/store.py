@@ -119,9 +119,13 @@ class Store:
         if size > CHUNK_BYTES:
             _outlasting_outage(lambda: self._require_free(size - 2 * CHUNK_BYTES * len(self._files)))
 
-    def _require_free(self, size: int) -> None:
+    def usable_bytes(self) -> int:
+        """Negative if the free space is below the reserve."""
         total, _, free = shutil.disk_usage(self.folder)
-        if size > max(0, free - min(total // 10, RESERVE_BYTES)):
+        return free - min(total // 10, RESERVE_BYTES)
+
+    def _require_free(self, size: int) -> None:
+        if size > max(0, self.usable_bytes()):
             raise OSError(errno.ENOSPC, "not enough free space on the share")
 
     def require_chunks(self, chunks: list[Chunk]) -> None:

@@ -50,3 +50,27 @@ def test_the_variables_of_a_crashed_kernel_are_named(save):
         raise ConnectionError("the kernel has exited")
 
     assert save(crash, 600)[0]["unsaved"][0]["variables"] == {"big": "the kernel has exited", "log": "it holds a file"}
+
+
+@pytest.mark.parametrize(
+    ("spaces", "missing"),
+    [([(96, 40)], 56), ([(96, 50), (96, 50)], 142), ([(96, -10), (0, -10)], 106), ([(96, 5000)], 96), ([(0, 40)], None), (["x"], None)],
+    ids=["one kernel", "two kernels", "within the reserve", "a quota", "all saved", "invalid"],
+)
+def test_the_missing_space_is_that_of_all_kernels_together(tmp_path, monkeypatch, spaces, missing):
+    async def fake_save(kernel, report):
+        report.write_text("{}")
+        report.with_suffix(".space").write_text(json.dumps(spaces[kernel.id]))
+
+    monkeypatch.setattr(saving, "RUNTIME", tmp_path)
+    monkeypatch.setattr(saving, "_save", fake_save)
+    flusher = Mock(flush=lambda: asyncio.ensure_future(asyncio.sleep(0)))
+    result = asyncio.run(saving.save_all([Mock(id=k, flusher=flusher) for k in range(len(spaces))], 10, 0))
+    assert result.get("missingBytes") == missing
+    assert list(tmp_path.iterdir()) == []
+
+
+def test_a_save_that_may_wait_leaves_a_cell_alone_that_has_just_started():
+    kernel = Mock(activity="busy")
+    assert asyncio.run(saving.save_all([kernel], 10, 0, may_wait=True)) == {"saved": [], "failed": [], "isBusy": True}
+    assert kernel.mock_calls == []

@@ -1,4 +1,6 @@
+import json
 from contextlib import suppress
+from pathlib import Path
 
 from image_node import equal, mount, start_node
 from support.checkpoint_kernel import LOAD, listed
@@ -18,3 +20,12 @@ equal(listed(kernel.fail_over()), {"big", "changed"})
 equal(kernel.value("kept, answer"), ([1], 42))
 (node.folder / "filler").unlink()
 equal(kernel.save(), {})
+
+kernel.run("big = os.urandom(20 << 20)")
+equal(kernel.save_for_move(), {"big": "not enough free space on the share"})
+needed, usable = json.loads(next(Path("/tmp").glob("report-*.space")).read_text())
+equal((needed >> 20, usable >> 20), (20, 14))
+kernel.kill()
+node.replace_container()
+kernel.start()
+equal(kernel.save_for_move(), {"big": "not restored (not enough free space on the share)"})

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { jupyterCommands } from '../../../../src/adapters/ssh/jupyter.ts';
 import { kernelCommands, parseKernels } from '../../../../src/adapters/ssh/kernels.ts';
+import { lacksSpace } from '../../../../src/domain/jupyter/kernels.ts';
 import { node, scriptedPool, signal } from './scripted-pool.ts';
 
 test('a list of kernels is made printable, and malformed entries are left out', () => {
@@ -68,4 +69,27 @@ test('an older image has no kernels to wait for, but an invalid response is a fa
 test('stopping the kernels fails if their supervisor does', async () => {
   const { pool } = scriptedPool({ 'kernels end': [() => Promise.reject(new Error('still running'))] });
   await assert.rejects(kernelCommands(pool).endKernels(node, signal), /still running/);
+});
+
+test('a container can postpone only a save that may wait, and its missing space must be a number of bytes', async () => {
+  const save = (extra: object, mayWait: boolean) =>
+    kernelCommands(scriptedPool({ 'kernels save': [JSON.stringify({ saved: [], failed: [], ...extra })] }).pool).saveKernels(
+      node,
+      { withinMs: 1_000, extraMs: 0, mayWait },
+      signal,
+    );
+  assert.deepEqual(await save({ isBusy: true, missingBytes: 7 }, true), { saved: [], failed: [], isBusy: true, missingBytes: 7 });
+  assert.deepEqual(await save({ isBusy: true, missingBytes: '7' }, false), { saved: [], failed: [] });
+});
+
+test('a full disk and a quota are a lack of space, but a loss in an earlier move is not', () => {
+  const reasons = {
+    'not enough free space on the share': true,
+    'Disk quota exceeded': true,
+    'OSError: cannot save the variables: No space left on device': true,
+    "OSError: [Errno 122] Disk quota exceeded: '/shared/home/k.pickle'": true,
+    'not restored (not enough free space on the share)': false,
+    'not enough free memory': false,
+  };
+  for (const [reason, expected] of Object.entries(reasons)) assert.equal(lacksSpace({ name: 'big', reason }), expected, reason);
 });

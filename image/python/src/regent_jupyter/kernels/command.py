@@ -22,7 +22,7 @@ def main() -> None:
     commands.add_parser("list", help="list this container's kernels")
     save = commands.add_parser("save", help="interrupt busy kernels and save all variables")
     save.add_argument("timeoutS", type=float)
-    save.set_defaults(extraS=float(os.environ.get("REGENT_SAVE_EXTRA_S") or 0))
+    save.set_defaults(extraS=float(os.environ.get("REGENT_SAVE_EXTRA_S") or 0), mayWait=os.environ.get("REGENT_SAVE_MAY_WAIT") == "true")
     commands.add_parser("end", help="kill all kernels and terminals")
     try:
         print(json.dumps(asyncio.run(ask(vars(parser.parse_args())))))

@@ -31,20 +31,37 @@ class Outcome(NamedTuple):
     unsaved: dict[str, str] | None
 
 
-async def save_all(kernels: list[Kernel], timeout_s: float, extra_s: float) -> Json:
-    results = await asyncio.gather(*(_try_to_save(kernel, timeout_s, extra_s) for kernel in kernels))
+async def save_all(kernels: list[Kernel], timeout_s: float, extra_s: float, may_wait: bool = False) -> Json:
+    """With `may_wait`, a cell that has started since the daemon's last poll is not interrupted."""
+    if may_wait and any(kernel.activity == "busy" for kernel in kernels):
+        return {"saved": [], "failed": [], "isBusy": True}
+    reports = {kernel: RUNTIME / f"save-{uuid.uuid4().hex}.json" for kernel in kernels}
+    results = await asyncio.gather(*(_try_to_save(kernel, report, timeout_s, extra_s) for kernel, report in reports.items()))
+    missing_bytes = _missing_bytes([report.with_suffix(".space") for report in reports.values()])
     outcomes = {kernel.id: outcome for kernel, outcome in zip(kernels, results, strict=True)}
     unsaved = [{"id": key, "variables": names} for key, (failure, names) in outcomes.items() if names or (failure and names is not None)]
     return {
         "saved": [key for key, (failure, _) in outcomes.items() if failure is None],
         "failed": [{"id": key, "reason": failure} for key, (failure, _) in outcomes.items() if failure is not None],
         **({"unsaved": unsaved} if unsaved else {}),
+        **({"missingBytes": missing_bytes} if missing_bytes else {}),
     }
 
 
-async def _try_to_save(kernel: Kernel, timeout_s: float, extra_s: float) -> Outcome:
+def _missing_bytes(files: list[Path]) -> int:
+    """Each file has a kernel's unsaved bytes and the share's usable ones. If these suffice, a quota has refused an unknown part."""
+    spaces: list[tuple[int, int]] = []
+    for file in files:
+        with suppress(OSError, ValueError, TypeError):
+            needed, usable = map(int, json.loads(file.read_text()))
+            spaces.append((needed, usable))
+        file.unlink(missing_ok=True)
+    needed, usable = sum(needed for needed, _ in spaces), max((usable for _, usable in spaces), default=0)
+    return needed - usable if needed > usable else needed
+
+
+async def _try_to_save(kernel: Kernel, report: Path, timeout_s: float, extra_s: float) -> Outcome:
     """The kernel keeps a report of its unsaved variables in a file, which is readable even after a crash or a hang."""
-    report = RUNTIME / f"save-{uuid.uuid4().hex}.json"
     saving, started_at = asyncio.create_task(_save(kernel, report)), time.monotonic()
     try:
         await asyncio.wait([saving], timeout=timeout_s)

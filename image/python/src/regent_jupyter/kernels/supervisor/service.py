@@ -40,7 +40,8 @@ class Service:
                 case "list":
                     link.send(self._table.listing())
                 case "save":
-                    link.send(await save_all(self._table.kernels, request["timeoutS"], request.get("extraS", 0)))
+                    extra_s, may_wait = request.get("extraS", 0), request.get("mayWait", False)
+                    link.send(await save_all(self._table.kernels, request["timeoutS"], extra_s, may_wait))
                 case "end":
                     self._end_all()
                     link.send(self._table.listing())
