@@ -6,12 +6,22 @@ import { readClusterFiles } from '../../../src/targets/local/access/cluster-file
 import { openChaosCluster } from '../../../src/targets/local/chaos/cluster.ts';
 import type { ChaosCluster } from '../../../src/verify/chaos/cluster.ts';
 import { until } from '../../support/deadline.ts';
+import { slowTest } from '../../support/extent.ts';
 import { api, startKernel } from '../rig/lifecycle/notebook-user.ts';
 import { healthy, name } from '../rig/test-cluster.ts';
 import { follower, initPid, inside, leader, status } from './shells.ts';
 
 const containerIds = async (): Promise<readonly string[]> => (await healthy()).containers.map(({ containerId }) => containerId ?? '');
 const memMib = (): number => Number(readClusterFiles(name).settings['mem']);
+
+async function assertServicesWork(id: string): Promise<void> {
+  // Each login starts several processes, and the concurrent writes make etcd start threads.
+  const logins = 'for k in $(seq 8); do ssh "$(hostname)" sleep 1 & all="$all $!"; done';
+  const writes = 'for k in $(seq 4); do etcdctl put "limit/$k" x & all="$all $!"; done';
+  const script = `${logins}; ${writes}; for pid in $all; do wait "$pid" || exit; done; etcdctl del --prefix limit/`;
+  const { status: exitCode, out, err } = await inside(id, script, '0:0');
+  assert.deepEqual([exitCode, out], [0, 'OK\nOK\nOK\nOK\n4\n'], err);
+}
 
 export function limitTests(): void {
   let world: ChaosCluster;
@@ -92,12 +102,7 @@ def take_all():
         try: ${start}
         except (OSError, RuntimeError): refused.set(); time.sleep(0.001)
 taker = threading.Thread(target=take_all); taker.start(); refused.wait()`);
-      // Each login starts several processes, and the concurrent writes make etcd start threads.
-      const logins = 'for k in $(seq 8); do ssh "$(hostname)" sleep 1 & all="$all $!"; done';
-      const writes = 'for k in $(seq 4); do etcdctl put "limit/$k" x & all="$all $!"; done';
-      const script = `${logins}; ${writes}; for pid in $all; do wait "$pid" || exit; done; etcdctl del --prefix limit/`;
-      const { status: exitCode, out, err } = await inside(id, script, '0:0');
-      assert.deepEqual([exitCode, out], [0, 'OK\nOK\nOK\nOK\n4\n'], err);
+      await assertServicesWork(id);
       await api(world, 'PUT', `contents/${what}.txt`, { type: 'file', format: 'text', content: 'saved' });
       const login = await inside(id, '/usr/lib/regent/expendable true');
       assert.match(login.err, /limit of processes/);
@@ -106,4 +111,19 @@ taker = threading.Thread(target=take_all); taker.start(); refused.wait()`);
       await until('the cell can start a process again', async () => (await run('!echo again').catch(() => '')) === 'again', 20_000, 100);
       assert.equal(await (await startKernel(world, 'next.ipynb'))('print(6 * 7)'), '42');
     });
+
+  slowTest('a program whose children all keep forking leaves room for etcd and sshd', async () => {
+    const id = await leader();
+    const run = await startKernel(world, 'forks.ipynb');
+    await run(`import os, subprocess, time
+program = "import os, time\\nwhile True:\\n try: os.fork()\\n except OSError: time.sleep(0.5)"
+child = subprocess.Popen(["/usr/bin/python3", "-ISc", program], start_new_session=True)
+while not os.path.exists("/run/regent/process-reserve/in-use"): time.sleep(0.1)
+time.sleep(3)`);
+    try {
+      await assertServicesWork(id);
+    } finally {
+      await run('os.killpg(child.pid, 9); child.wait()');
+    }
+  });
 }

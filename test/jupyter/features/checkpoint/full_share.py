@@ -29,3 +29,6 @@ kernel.kill()
 node.replace_container()
 kernel.start()
 equal(kernel.save_for_move(), {"big": "not restored (not enough free space on the share)"})
+quota = "def refuse(*_): raise OSError(errno.EDQUOT, os.strerror(errno.EDQUOT))"
+kernel.run(f"import errno, os\n{quota}\n__import__('regent').session()._store.write_chunk = refuse\nlimited = os.urandom(1 << 20)")
+equal(kernel.save_for_move(), {"limited": "Disk quota exceeded"})

@@ -10,7 +10,6 @@ import os
 import select
 import signal
 import threading
-import time
 from contextlib import suppress
 from pathlib import Path
 from resource import RLIMIT_NPROC, prlimit
@@ -25,34 +24,43 @@ IN_USE = Path("/run/regent/process-reserve/in-use")
 JUPYTER_NICENESS = 5
 
 
-def _allow_forks(is_allowed: bool) -> bool:
-    """Applies to this account's processes. Jupyter's are never barred. Returns whether any has changed."""
-    exempt, has_changed = os.getpriority(os.PRIO_PROCESS, 0) + JUPYTER_NICENESS, False
+def _allow_forks(is_allowed: bool) -> list[int]:
+    """Applies to this account's processes, and returns those that have changed. Jupyter's are never barred."""
+    exempt = os.getpriority(os.PRIO_PROCESS, 0) + JUPYTER_NICENESS
+    changed: list[int] = []
     for pid in {int(name) for name in os.listdir("/proc") if name.isdigit()} - {os.getpid()}:
         with suppress(OSError):
             soft, hard = prlimit(pid, RLIMIT_NPROC)
             if bool(soft) != is_allowed and (is_allowed or os.getpriority(os.PRIO_PROCESS, pid) != exempt):
                 prlimit(pid, RLIMIT_NPROC, (hard if is_allowed else 0, hard))
-                has_changed = True
-    return has_changed
+                changed.append(pid)
+    return changed
 
 
 def guard(cgroup: Path, limit: int) -> None:
     events = os.open(cgroup / "pids.events", os.O_RDONLY)
+
+    def is_fork_refused(timeout_s: float | None) -> bool:
+        return bool(select.select([], [], [events], timeout_s)[2] and os.pread(events, 64, 0))
+
     while True:
         while int((cgroup / "pids.current").read_text()) + RESERVE + MARGIN > limit:
-            time.sleep(POLL_S)
-        os.pread(events, 64, 0)
+            # A child that was being born while its parent was barred is not, and may fill the reserve.
+            for pid in _allow_forks(False) if is_fork_refused(POLL_S) and IN_USE.exists() else []:
+                with suppress(OSError):
+                    os.kill(pid, signal.SIGKILL)
+        is_fork_refused(0)
         released = threading.Event()
-        for _ in range(RESERVE):
-            threading.Thread(target=released.wait, daemon=True).start()
-        IN_USE.unlink(missing_ok=True)
-        _allow_forks(True)
-        select.select([], [], [events])
+        # Such a child may also take the room first.
+        with suppress(RuntimeError):
+            for _ in range(RESERVE):
+                threading.Thread(target=released.wait, daemon=True).start()
+            IN_USE.unlink(missing_ok=True)
+            _allow_forks(True)
+            is_fork_refused(None)
         IN_USE.touch()
-        # A child that is born during a pass may have inherited the old limit.
-        while _allow_forks(False):
-            pass
+        _allow_forks(False)
+        is_fork_refused(0)
         released.set()
         print(f"the container has reached its limit of {limit} processes and threads", flush=True)
 
