@@ -87,10 +87,10 @@ test('the image files contain no keys or passwords', () => {
   }
 });
 
-test('only sshd, the data links, the egress relay, the kernel supervisor, the package service and the lease watchdog start automatically', () => {
+test('only sshd, the data links, the egress relay, the kernel and package services, the process reserve and the watchdog start at once', () => {
   const services = join(rootfsDirectory, 'etc/regent/service');
   const up = readdirSync(services).filter((service) => !readdirSync(join(services, service)).includes('down'));
-  assert.deepEqual(up, ['data', 'egress', 'kernels', 'packages', 'right', 'sshd']);
+  assert.deepEqual(up, ['data', 'egress', 'kernels', 'packages', 'process-reserve', 'right', 'sshd']);
 });
 
 test('every shell script in the image is executable and has valid syntax', () => {
