@@ -81,6 +81,7 @@ const hasNoCalico = ['daemon', 'actors', 'composition', 'gateway'];
 const harmlessAdapters = [
   'backup/{access,folder-accounts,host-files,stored-secrets}',
   'calico/{collector,inventory,isolation}',
+  'disk-waits',
   'egress/{channel,listed-networks}',
   'etcd/measure',
   '{gateway-client,heal-backlog,host-probe,load-counters,local-addresses,oidc-settings,readiness,timeouts}',
