@@ -50,7 +50,6 @@ import {
   defineSaveCommandsActor,
 } from './actors/store.actors.ts';
 import { SurvivorChoice } from './actors/survivor-choice.ts';
-import type { LoadCounters } from './domain/monitoring/host-load.ts';
 import { certificatesMachine } from './machines/containers/certificates.machine.ts';
 import { clusterMachine } from './machines/cluster/cluster.machine.ts';
 import { containerMachine } from './machines/containers/container.machine.ts';
@@ -85,7 +84,7 @@ export interface CompositionOptions {
   readonly pause: Pause;
   /** Milliseconds since the epoch, on the same clock. */
   readonly now: () => number;
-  readonly readLoad: () => LoadCounters;
+  readonly readLoad: Parameters<typeof defineWatchPressureActor>[0];
   /** `isHostOverloaded` of the running chart. */
   readonly isOverloaded: () => boolean;
   /** Whether a daemon whose lease expires during an overload tries to acquire it again, instead of exiting. */

@@ -10,6 +10,7 @@ import { Explained, Meanings } from './explained.tsx';
 import { isHeard } from '../health.ts';
 import { headlineOf, membersIn, nameIn, refusingIn } from './headline.ts';
 import { leafPaths } from '#inspector/web/model/values.ts';
+import { sayAgo, sayCount, sayDuration, saySince, sayTime } from '#inspector/web/model/say.ts';
 import { standingIn, waitingOf, wordsAt } from '#inspector/web/model/waiting.ts';
 import { Book, Crown, Hourglass, Mark, type Tone } from '#inspector/web/parts/icons.tsx';
 import { Compared } from '#inspector/web/parts/compared.tsx';

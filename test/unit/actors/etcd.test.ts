@@ -3,7 +3,6 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { defineAddLearnerActor, defineTransferLeadershipActor, defineReadStatusesActor } from '../../../src/actors/etcd.actors.ts';
 import { defineRebuildActor, defineRecoverActor } from '../../../src/actors/etcd-recovery.actors.ts';
-import { RegentError } from '../../../src/domain/errors.ts';
 import type { Leader, MemberStatus } from '../../../src/domain/etcd/leadership.ts';
 import type { EtcdCluster } from '../../../src/ports/etcd-cluster.ts';
 import type { NodeShell } from '../../../src/ports/node-shell.ts';

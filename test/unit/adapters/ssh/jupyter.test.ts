@@ -67,7 +67,7 @@ test('a probe distinguishes a Jupyter that answers from one that is down or unre
 
 test('a failed start is explained by the storage first, and otherwise by the log', async () => {
   const explain = (answers: Parameters<typeof scriptedPool>[0]) => jupyter(answers).diagnoseJupyter(node, signal);
-  for (const [stderr, words] of [
+  for (const [stderr, reason] of [
     ['read-only\n', 'read-only'],
     ['', 'it does not answer in time'],
   ] as const)
