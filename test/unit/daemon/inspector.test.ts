@@ -13,9 +13,9 @@ for (const name of ['token-lab', 'secrets', 'my-api-key'])
   test(`in a cluster named ${name}, log lines keep their hostnames, and secrets stay redacted`, async (t) => {
     const taskId = `${name}-s0-g1-i1`;
     const input = { name, size: 1, need: { cpusMillis: 1, memMillis: 1 } } as InputFrom<typeof clusterMachine>;
-    const { value, context } = createActor(clusterMachine, { input }).getSnapshot();
+    const snapshot = createActor(clusterMachine, { input }).getSnapshot();
     const leader = { taskId, accessToken: 'plain-word' };
-    const actor = { getSnapshot: () => ({ value, children: {}, context: { ...context, names: [taskId], leader } }) };
+    const actor = { getSnapshot: () => ({ ...snapshot, children: {}, context: { ...snapshot.context, names: [taskId], leader } }) };
     const settings = { name, mesos: '127.0.0.1:5050', keyFile: '/dev/null', standbys: 0 };
     const secrets = { jupyterToken: 'a', cookieSecret: 'b', inspectorToken: 'c', controlToken: null };
     const adapters = { authority: { secrets: [] }, etcdAuthority: { privateKey: '' }, secrets };
