@@ -21,6 +21,7 @@ from .restore import Restore
 from .scheduler import Scheduler
 from .status import Status, StatusWriter, failed
 from .store import FORMAT, Store
+from .threads import using_process_reserve
 
 
 class _Interrupted(ast.NodeTransformer):
@@ -114,7 +115,8 @@ class Session:
         report = MoveReport(report_path)
         report.write(dict.fromkeys(self._variables(), UNSAVED))
         try:
-            report.write(self.save(report))
+            with using_process_reserve():
+                report.write(self.save(report))
         finally:
             report.write_space(self._scheduler.unsaved_bytes, self._store)
 

@@ -2,11 +2,14 @@
 
 import sys
 import threading
-from collections.abc import Callable
-from contextlib import suppress
+from collections.abc import Callable, Generator
+from contextlib import contextmanager, suppress
+from pathlib import Path
+from resource import RLIMIT_NPROC, getrlimit, setrlimit
 from typing import Any, cast
 
 _stack_size_lock = threading.Lock()
+_RESERVE_IN_USE = Path("/run/regent/process-reserve/in-use")
 
 
 class UntracedThread(threading.Thread):
@@ -23,6 +26,21 @@ def start_thread(name: str, target: Callable[..., object], *arguments: object) -
             UntracedThread(target=target, args=arguments, name=name, daemon=True).start()
         finally:
             threading.stack_size(before)
+
+
+@contextmanager
+def using_process_reserve() -> Generator[None, None, None]:
+    """Lifts the bar on new threads and processes that every kernel gets when the container reaches its limit."""
+    soft, hard = getrlimit(RLIMIT_NPROC)
+    setrlimit(RLIMIT_NPROC, (soft or hard, hard))
+    try:
+        yield
+    finally:
+        if soft == 0:
+            # In this order, because the bar may be lifted at any moment.
+            setrlimit(RLIMIT_NPROC, (0, hard))
+            if not _RESERVE_IN_USE.exists():
+                setrlimit(RLIMIT_NPROC, (hard, hard))
 
 
 def mute_threads() -> None:
