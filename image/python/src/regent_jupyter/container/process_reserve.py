@@ -24,14 +24,18 @@ IN_USE = Path("/run/regent/process-reserve/in-use")
 JUPYTER_NICENESS = 5
 
 
+def _niceness_above_jupyter(pid: int) -> int:
+    """Positive for the user's programs, and negative for those that the daemon runs."""
+    return os.getpriority(os.PRIO_PROCESS, pid) - os.getpriority(os.PRIO_PROCESS, 0) - JUPYTER_NICENESS
+
+
 def _allow_forks(is_allowed: bool) -> list[int]:
     """Applies to this account's processes, and returns those that have changed. Jupyter's are never barred."""
-    exempt = os.getpriority(os.PRIO_PROCESS, 0) + JUPYTER_NICENESS
     changed: list[int] = []
     for pid in {int(name) for name in os.listdir("/proc") if name.isdigit()} - {os.getpid()}:
         with suppress(OSError):
             soft, hard = prlimit(pid, RLIMIT_NPROC)
-            if bool(soft) != is_allowed and (is_allowed or os.getpriority(os.PRIO_PROCESS, pid) != exempt):
+            if bool(soft) != is_allowed and (is_allowed or _niceness_above_jupyter(pid) != 0):
                 prlimit(pid, RLIMIT_NPROC, (hard if is_allowed else 0, hard))
                 changed.append(pid)
     return changed
@@ -48,7 +52,9 @@ def guard(cgroup: Path, limit: int) -> None:
             # A child that was being born while its parent was barred is not, and may fill the reserve.
             for pid in _allow_forks(False) if is_fork_refused(POLL_S) and IN_USE.exists() else []:
                 with suppress(OSError):
-                    os.kill(pid, signal.SIGKILL)
+                    if _niceness_above_jupyter(pid) > 0:
+                        os.kill(pid, signal.SIGKILL)
+                        print(f"killed process {pid}, which appeared while the reserve was full", flush=True)
         is_fork_refused(0)
         released = threading.Event()
         # Such a child may also take the room first.
