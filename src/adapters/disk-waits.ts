@@ -48,7 +48,8 @@ export function diskWaitReader(write: () => Promise<void>, readHostMs = readHost
     const pressureMs = readHostMs() - hostMs;
     hostMs += pressureMs;
     // A write judges the interval that it begins, and also the one before if that had none.
-    if (probe !== null && (probe.endMs ?? now()) - probe.startMs >= slowWriteMs) waitMs += unconfirmedMs + pressureMs;
+    // While writes fail, the disk may be slow too.
+    if (probe !== null && (failures > 0 || (probe.endMs ?? now()) - probe.startMs >= slowWriteMs)) waitMs += unconfirmedMs + pressureMs;
     unconfirmedMs = probe === null ? pressureMs : 0;
     if (probe?.endMs !== undefined) probe = null;
     if (probe === null && pressureMs >= minPressureMs) startProbe();

@@ -59,10 +59,10 @@ test('nothing is written on a quiet host', async () => {
   assert.deepEqual(await measure([quiet, quiet, quiet]), { readings: [0, 0, 0], writes: 0 });
 });
 
-test('writes that keep failing are reported once', async () => {
+test('writes that keep failing are reported once, and all pressure counts meanwhile', async () => {
   const error = new Error('read-only file system');
   const failing = [1_900, error] as const;
-  assert.deepEqual((await measure([sleeping, failing, failing, failing, failing])).readings, [0, error, 0, 0, 0]);
+  assert.deepEqual((await measure([sleeping, failing, failing, failing, failing])).readings, [0, error, 5_700, 7_600, 9_500]);
 });
 
 test("the write goes to the key file's folder if it can, and leaves no file", async () => {
