@@ -32,6 +32,8 @@ interface EvacuationContext extends EvacuationInput {
   readonly kernels: readonly Kernel[];
   /** The polls without a busy kernel that must still precede a save. */
   readonly pollsLeft: number;
+  /** The polls between the next save that lacks space and its repetition. They increase, because each save pickles all variables. */
+  readonly spacePolls: number;
   /** Consecutive polls that failed. */
   readonly failures: number;
   /** The space that the latest save lacked: 0 if the amount is unknown, `null` if none has lacked any. */
@@ -52,8 +54,6 @@ function lossEvent(taskId: string, lost: readonly LostVariable[]): RegentEvent {
   const list = (key: keyof LostVariable): readonly string[] => lost.map((variable) => variable[key]);
   return createEvent('kernel.variables_lost', { taskId, kernels: list('kernel'), variables: list('name'), reasons: list('reason') });
 }
-
-const retryLater = { type: 'retryAfterPolls', params: limits.kernelSpacePolls } as const;
 
 export const evacuationMachine = setup({
   types: { input: {} as EvacuationInput, context: {} as EvacuationContext, meta: {} as StateMeta },
@@ -81,7 +81,12 @@ export const evacuationMachine = setup({
       const fields = { taskId, kernels, missingMib, timeoutSeconds: Math.ceil(timeoutMs / 1_000) };
       if (context.missingMib === null) enqueue.sendParent(reported(createEvent('kernel.space_awaited', fields)));
     }),
-    retryAfterPolls: assign((_, pollsLeft: number) => ({ pollsLeft, failures: 0 })),
+    awaitQuiet: assign({ pollsLeft: limits.kernelQuietPolls, failures: 0 }),
+    backOff: assign(({ context: { spacePolls } }) => ({
+      pollsLeft: spacePolls,
+      spacePolls: Math.min(2 * spacePolls, limits.maxKernelSpacePolls),
+      failures: 0,
+    })),
     reportInterrupted: enqueueActions(({ context: { taskId, kernels }, enqueue }) => {
       const busy = busyOf(kernels);
       if (busy.length > 0) enqueue.sendParent(reported(createEvent('kernel.interrupted', { taskId, kernels: busy })));
@@ -118,7 +123,15 @@ export const evacuationMachine = setup({
   },
 }).createMachine({
   id: 'evacuation',
-  context: ({ input }) => ({ ...input, kernels: [], pollsLeft: limits.kernelQuietPolls, failures: 0, missingMib: null, isOverdue: false }),
+  context: ({ input }) => ({
+    ...input,
+    kernels: [],
+    pollsLeft: limits.kernelQuietPolls,
+    spacePolls: limits.kernelSpacePolls,
+    failures: 0,
+    missingMib: null,
+    isOverdue: false,
+  }),
   after: { kernelWait: { actions: assign({ isOverdue: true }) } },
   initial: 'awaitingKernels',
   states: {
@@ -162,12 +175,12 @@ export const evacuationMachine = setup({
           {
             guard: ({ event }) => event.output.isBusy === true,
             target: 'awaitingKernels',
-            actions: { type: 'retryAfterPolls', params: limits.kernelQuietPolls },
+            actions: 'awaitQuiet',
           },
           {
             guard: { type: 'canAwaitSpace', params: ({ event }) => event.output },
             target: 'awaitingKernels',
-            actions: [{ type: 'awaitSpace', params: ({ event }) => event.output }, retryLater],
+            actions: [{ type: 'awaitSpace', params: ({ event }) => event.output }, 'backOff'],
           },
           { target: 'done', actions: { type: 'reportSaved', params: ({ event }) => event.output } },
         ],
@@ -175,7 +188,7 @@ export const evacuationMachine = setup({
           {
             guard: and(['hasLackedSpace', not('isOverdue')]),
             target: 'awaitingKernels',
-            actions: [reportTaskError('kernel.save_failed'), retryLater],
+            actions: [reportTaskError('kernel.save_failed'), 'backOff'],
           },
           { target: 'done', actions: [reportTaskError('kernel.save_failed'), 'reportAllLost'] },
         ],

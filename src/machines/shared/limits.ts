@@ -108,6 +108,7 @@ export const limits = {
   kernelQuietPolls: 3,
   /** The same after a save that lacked space. Only another save can tell whether a quota has room. */
   kernelSpacePolls: 12,
+  maxKernelSpacePolls: 48,
   /** Consecutive failed polls that end the wait, unless a kernel was last seen busy. */
   kernelPollFailures: 10,
   /** Deadline for saving the variables of all kernels in a container. A save that makes progress also gets the wait's timeout. */

@@ -1370,8 +1370,8 @@ export const mutants: readonly Mutant[] = [
     'kernels/evacuation',
     'busy-kernel-ignored',
     'a container is removed without waiting for its busy kernels',
-    'quietPolls: busy.length === 0 ? quietPolls + 1 : 0',
-    'quietPolls: quietPolls + 1',
+    'pollsLeft: busy.length === 0 ? pollsLeft - 1 : limits.kernelQuietPolls',
+    'pollsLeft: pollsLeft - 1',
   ),
   machine(
     'jobs/jobs',
