@@ -17,6 +17,7 @@ import {
 import { defineRebuildActor, defineRecoverActor } from './actors/etcd-recovery.actors.ts';
 import { defineJobActors } from './actors/job.actors.ts';
 import { defineEvacuationActors, defineSendRosterActor, RosterVersions } from './actors/kernel.actors.ts';
+import { defineLeaseActions, defineLeaseActors } from './actors/lease.actors.ts';
 import { defineWatchPressureActor } from './actors/load.actors.ts';
 import {
   defineKillTaskActor,
@@ -42,7 +43,6 @@ import {
 import { defineRolloutActors } from './actors/rollout.actors.ts';
 import { toleratingSlowFollowers } from './actors/slow-followers.ts';
 import {
-  defineDaemonLeaseActors,
   defineClearNamesActor,
   defineLoadClusterActor,
   defineRecordIntentActor,
@@ -58,6 +58,7 @@ import { evacuationMachine } from './machines/kernels/evacuation.machine.ts';
 import { failoverMachine } from './machines/failover/failover.machine.ts';
 import { jobsMachine } from './machines/jobs/jobs.machine.ts';
 import { leaderWatchMachine } from './machines/etcd/leader-watch.machine.ts';
+import { daemonLeaseMachine } from './machines/lease/daemon-lease.machine.ts';
 import { loadMachine } from './machines/monitoring/load.machine.ts';
 import { membershipMachine } from './machines/etcd/membership.machine.ts';
 import { mesosSessionMachine, subscribePauseMs } from './machines/mesos/mesos-session.machine.ts';
@@ -87,8 +88,6 @@ export interface CompositionOptions {
   readonly readLoad: Parameters<typeof defineWatchPressureActor>[0];
   /** `isHostOverloaded` of the running chart. */
   readonly isOverloaded: () => boolean;
-  /** Whether a daemon whose lease expires during an overload tries to acquire it again, instead of exiting. */
-  readonly mayRegainLease: boolean;
   /** Called when the initial members of a new etcd cluster have their data. */
   readonly onEtcdSeeded?: SeedListener;
 }
@@ -96,7 +95,7 @@ export interface CompositionOptions {
 /** The cluster's statechart with all of its children, ready for `createActor`. */
 export function composeCluster(ports: Ports, options: CompositionOptions) {
   const { task, tuning, jobs, preferredJobHost, random = () => 1, pause, now, onEtcdSeeded } = options;
-  const { readLoad, isOverloaded, mayRegainLease } = options;
+  const { readLoad, isOverloaded } = options;
   const stretch = stretchWhile(isOverloaded);
   const rosterVersions = new RosterVersions(withOrderedWrites(ports.store));
   const earlyFence = new EarlyFence({ ...ports, store: rosterVersions.store }, pause);
@@ -109,7 +108,7 @@ export function composeCluster(ports: Ports, options: CompositionOptions) {
   const transferLeadership = defineTransferLeadershipActor(etcd, shell);
   const machine = clusterMachine.provide({
     actors: {
-      ...defineDaemonLeaseActors(store, () => mayRegainLease && isOverloaded()),
+      daemonLease: daemonLeaseMachine.provide({ actors: defineLeaseActors(store.lock, pause), actions: defineLeaseActions(store.lock) }),
       load: loadMachine.provide({ actors: { watchPressure: defineWatchPressureActor(readLoad, pause) } }),
       fenceLostLeader: defineFenceLostLeaderActor(earlyFence),
       loadCluster: defineLoadClusterActor(store),

@@ -17,13 +17,6 @@ import { createUserSecrets, type UserSecrets } from './user-secrets.ts';
 /** Mesos removes a framework and its containers if it stays disconnected for longer than this. */
 const failoverTimeoutSeconds = 7 * 24 * 3600;
 
-/** With a standby, an early expiry costs little and a frozen daemon should be replaced soon. etcd grants no shorter lease. */
-const shortLeaseSeconds = 2;
-/** Becoming active keeps a daemon so busy that, on a saturated host, it would miss the renewals of the short lease. */
-const firstLeaseSeconds = 8;
-/** Without a standby, no daemon waits for the lease, so one that an overload has cost is replaced by a longer one. */
-const longLeaseSeconds = 60;
-
 export interface Adapters {
   readonly store: ReturnType<typeof createClusterStore>;
   readonly shell: ReturnType<typeof createNodeShell>;
@@ -45,9 +38,6 @@ export async function openAdapters(settings: DaemonSettings, context: () => Pick
     clusterName,
     keyFile,
     hasLogins: settings.logins === true,
-    ...(settings.standbys > 0
-      ? { leaseTtlSeconds: shortLeaseSeconds, firstTtlSeconds: firstLeaseSeconds }
-      : { regainedTtlSeconds: longLeaseSeconds }),
   });
   const [authority, etcdAuthority, tokens] = await Promise.all([
     openAuthority(clusterName, store),

@@ -7,6 +7,7 @@ import { createJobStore } from '../adapters/ssh/jobs.ts';
 import { stretchAdapterTimeouts } from '../adapters/timeouts.ts';
 import { hasCode } from '../api/errors.ts';
 import { composeCluster } from '../composition.ts';
+import { leaseTerms } from '../domain/daemon-lease.ts';
 import { electionTimes } from '../domain/etcd/election-times.ts';
 import { externalMesosMemoryMib } from '../domain/settings.ts';
 import type { EtcdRestore } from '../domain/etcd/snapshots.ts';
@@ -82,7 +83,6 @@ export function createClusterActor(settings: DaemonSettings, adapters: Adapters,
       preferredJobHost: () => (settings.keepsJobsWithJupyter === true ? actor.getSnapshot().context.route.container : null),
       readLoad: () => readLoadCounters(readDiskWaitMs()),
       isOverloaded,
-      mayRegainLease: settings.mayRegainLease === true,
       random: Math.random,
       now: Date.now,
       pause: (ms, signal) => delay(ms, undefined, { signal }),
@@ -98,6 +98,7 @@ export function createClusterActor(settings: DaemonSettings, adapters: Adapters,
       onQuorumLoss: settings.onQuorumLoss,
       placement: settings.kernels,
       ownAgent: settings.ownAgent,
+      leaseTerms: leaseTerms(settings.standbys, settings.mayRegainLease === true),
     },
     inspect: hooks.inspect,
   });

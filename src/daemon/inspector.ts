@@ -75,7 +75,7 @@ export function createInspection(settings: DaemonSettings, adapters: Adapters, l
     hostNames: settings.hostNames ?? [],
     ...(settings.standbys > 0 && settings.socket !== defaultSocketPath(settings.name) && { path: inspectorPath(settings.socket) }),
     ...(tls !== null && settings.isInspectorTunnelled !== true && { tls: tls.pair }),
-    routine: ['leaderWatch'],
+    routine: ['leaderWatch', 'daemonLease'],
     isQuiet,
     facts,
     onTrouble: (message, error) => log.warn({ err: error }, message),

@@ -64,7 +64,7 @@ export class LiveWorld {
       title: name,
       source: 'demo',
       seed: String(seed),
-      routine: ['leaderWatch'],
+      routine: ['leaderWatch', 'daemonLease'],
       isQuiet,
     });
     this.#gateways = createGateways(this.clock, () => facts.heard(null));

@@ -3,6 +3,7 @@ import type { NameTable } from '../domain/containers/naming.ts';
 import type { StoredCommands } from '../domain/changes/operator-commands.ts';
 import type { ContainerSpec } from '../domain/containers/container-spec.ts';
 import type { Rollout } from '../domain/changes/rollout.ts';
+import type { DaemonLock } from './daemon-lock.ts';
 
 /** A launch, recorded before it is sent to Mesos, so that a later daemon can reconcile the task instead of launching it again. */
 export interface LaunchIntent {
@@ -46,19 +47,7 @@ export interface StoredCluster {
  * with `REGENT_DEPOSED` and change nothing. Every call ends within `deadlineMs` or fails with `REGENT_STORE_UNREACHABLE`.
  */
 export interface ClusterStore {
-  /** Waits until this daemon holds the lease, which requires the previous one to have ended, and then keeps renewing it. */
-  acquireLease(options: {
-    signal: AbortSignal;
-    onDeposed: (why: string) => void;
-    /** Called after restoring keys of the cluster that another program deleted or corrupted. */
-    onRestored?: (keys: readonly string[]) => void;
-    /**
-     * While this holds, an expired lease is acquired again instead of being reported. The daemon cannot act meanwhile. It is still deposed
-     * if another daemon has been active since, because what it knows may then be stale.
-     */
-    mayRegain?: () => boolean;
-    onRegained?: () => void;
-  }): Promise<void>;
+  readonly lock: DaemonLock;
   /**
    * Whether this daemon's lease is certainly still valid, so that no other daemon is active. It uses only the local clock, and turns false
    * a safety margin before the lease can expire.

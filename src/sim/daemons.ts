@@ -1,6 +1,7 @@
 /** Simulated daemon processes. They run the real statecharts, can be killed or frozen at any step, and can run concurrently. */
 import { createActor, type Actor, type EventFromLogic, type InspectionEvent } from 'xstate';
 import { composeCluster, isHostOverloaded } from '../composition.ts';
+import type { LeaseTerms } from '../domain/daemon-lease.ts';
 import { createEvent, type RegentEvent } from '../domain/events/catalog.ts';
 import type { KernelPlacement } from '../domain/jupyter/kernels.ts';
 import type { OnQuorumLoss } from '../domain/etcd/quorum-recovery.ts';
@@ -29,6 +30,7 @@ export interface DaemonRules {
   readonly onQuorumLoss: OnQuorumLoss;
   readonly placement: KernelPlacement;
   readonly ownAgent: string | undefined;
+  readonly leaseTerms: LeaseTerms;
   /** Prefix of this cluster's place names, which separates clusters that share a network. */
   readonly prefix: string;
   /** Replaces Regent's statecharts, for example with a mutant. */
@@ -78,7 +80,7 @@ export class SimDaemons {
 
   start(): Place {
     const { clusterName, size, onQuorumLoss, ports, decided, failed, ended, inspect, prefix, compose = composeCluster } = this.#rules;
-    const { placement, ownAgent } = this.#rules;
+    const { placement, ownAgent, leaseTerms } = this.#rules;
     const place = `${prefix}daemon-${++this.#count}`;
     this.#network.drift(place, (this.#random.int(-1_000, 1_000) / 1_000) * maxDrift);
     const clock = this.#network.clockOf(place);
@@ -96,13 +98,12 @@ export class SimDaemons {
       pause: (ms) => new Promise((resolve) => clock.setTimeout(() => resolve(null), ms)),
       readLoad: this.#rules.readLoad,
       isOverloaded: () => isHostOverloaded(actor.getSnapshot()),
-      mayRegainLease: true,
       now: () => this.#clock.now(),
     });
     const actor: ClusterActor = createActor(machine, {
       ...(inspect !== undefined && { inspect: inspect(place, () => actor) }),
       id: 'cluster',
-      input: { name: clusterName, size, need, image: initialSpec.image, onQuorumLoss, placement, ownAgent },
+      input: { name: clusterName, size, need, image: initialSpec.image, onQuorumLoss, placement, ownAgent, leaseTerms },
       clock,
     });
     actor.on('decision', (event) => decided(place, event));

@@ -21,18 +21,22 @@ const leaseExtensionMs = 1_000;
 /** TTL of a gateway's lease, and thus of its report. */
 export const gatewayLeaseMs = 3_000;
 const callTimeoutMs = 2_000;
+/** Polling stands in for a standby's watch of the lock. */
+const lockPollMs = 150;
 
 interface Lease {
-  readonly holder: Place;
-  readonly revision: number;
   readonly ttlMs: number;
   untilMs: number;
 }
 
+/** The daemon's key. It exists while its lease lives. */
+interface Lock {
+  readonly holder: Place;
+  readonly createRevision: number;
+  readonly lease: string;
+}
+
 export interface StoreRules {
-  readonly daemonLeaseMs: number;
-  /** The length of a lease that replaces an expired one. Default: `daemonLeaseMs`. */
-  readonly regainedLeaseMs?: number;
   readonly intentDeleted: (taskId: string) => void;
 }
 
@@ -47,8 +51,7 @@ export class SimStore {
   route: JupyterRoute = initialRoute;
   /** The latest report of each gateway process, with the lease that it is attached to. */
   readonly #reports = new Map<string, { readonly report: GatewayReport; readonly lease: string }>();
-  /** Expiry times of the gateways' leases. */
-  readonly #leases = new Map<string, number>();
+  readonly #leases = new Map<string, Lease>();
   /** Number of upcoming gateway reports to reject. */
   refusedReports = 0;
   /** Whether the gateways' watches stay open but deliver nothing, as on a partitioned etcd member. */
@@ -60,9 +63,8 @@ export class SimStore {
   /** The newest epoch whose closure was confirmed to a daemon. */
   confirmedEpoch = 0;
   readonly #secrets = new Map<string, string>();
-  #lease: Lease | null = null;
-  /** The daemon that was active last. */
-  #lastActive: Place | null = null;
+  /** The latest lock, even if it has expired. */
+  #lock: Lock | null = null;
   #revision = 0;
   #leasesGranted = 0;
 
@@ -74,7 +76,7 @@ export class SimStore {
 
   /** The active daemon; `null` if there is none. */
   get inCharge(): Place | null {
-    return this.#lease !== null && this.#lease.untilMs > this.#clock.now() ? this.#lease.holder : null;
+    return this.#lock !== null && this.#lives(this.#lock.lease) ? this.#lock.holder : null;
   }
 
   /** Calls the listener now and after every change. Returns a function that unsubscribes it. */
@@ -86,15 +88,16 @@ export class SimStore {
 
   grantLease(ttlMs: number): string {
     const lease = String(++this.#leasesGranted);
-    this.#leases.set(lease, this.#clock.now() + ttlMs);
+    this.#leases.set(lease, { ttlMs, untilMs: this.#clock.now() + ttlMs });
     return lease;
   }
 
-  /** Renews a gateway's lease and returns its TTL in seconds, or 0 if it has expired. */
-  keepAlive(lease: string): number {
-    if (!this.#lives(lease)) return 0;
-    this.#leases.set(lease, this.#clock.now() + gatewayLeaseMs);
-    return gatewayLeaseMs / 1000;
+  /** Renews a lease and returns its TTL in seconds, or 0 if it has expired. */
+  keepAlive(id: string): number {
+    const lease = this.#leases.get(id);
+    if (lease === undefined || !this.#lives(id)) return 0;
+    lease.untilMs = this.#clock.now() + lease.ttlMs;
+    return lease.ttlMs / 1000;
   }
 
   /** Revokes a gateway's lease, which also invalidates its report. */
@@ -129,7 +132,7 @@ export class SimStore {
   }
 
   #lives(lease: string): boolean {
-    return (this.#leases.get(lease) ?? 0) > this.#clock.now();
+    return (this.#leases.get(lease)?.untilMs ?? 0) > this.#clock.now();
   }
 
   #changed(): void {
@@ -138,98 +141,68 @@ export class SimStore {
 
   /** Revokes a dead daemon's lease at once, as a successor on the same host does. */
   revoke(holder: Place): void {
-    if (this.#lease?.holder === holder) this.#lease = null;
+    if (this.#lock?.holder === holder) this.#leases.delete(this.#lock.lease);
   }
 
   /** Simulates the loss of the infra etcd's leader: requests wait for the election, and every live lease restarts afterwards. */
   elect(electionMs: number): void {
     const fromMs = this.#clock.now() + electionMs + leaseExtensionMs;
-    for (const lease of this.#leases.keys()) if (this.#lives(lease)) this.#leases.set(lease, fromMs + gatewayLeaseMs);
-    if (this.#lease !== null && this.inCharge !== null) this.#lease.untilMs = fromMs + this.#lease.ttlMs;
+    for (const [id, lease] of this.#leases) if (this.#lives(id)) lease.untilMs = fromMs + lease.ttlMs;
     this.#network.freeze(storePlace);
     this.#clock.setTimeout(() => this.#network.wake(storePlace), electionMs);
   }
 
   port(from: Place): ClusterStore {
-    const { daemonLeaseMs, regainedLeaseMs = daemonLeaseMs } = this.#rules;
-    let leaseMs = daemonLeaseMs;
-    let lease: Lease | null = null;
-    let aliveUntilMs = 0;
-    let isClosed = false;
+    let taken: Lock | null = null;
+    let held: Lock | null = null;
+    let heldUntilMs = 0;
     const clock = this.#network.clockOf(from);
-    const call = <T>(serve: () => T): Promise<T> =>
-      this.#network.call(from, storePlace, serve, { timeoutMs: callTimeoutMs, code: 'REGENT_STORE_UNREACHABLE' });
-    const write = (act: () => void): Promise<void> =>
-      call(() => {
-        if (lease === null || this.#lease !== lease || lease.untilMs <= this.#clock.now())
+    const call = <T>(serve: () => T, timeoutMs = callTimeoutMs): Promise<T> =>
+      this.#network.call(from, storePlace, serve, { timeoutMs, code: 'REGENT_STORE_UNREACHABLE' });
+    const whileLocked = (act: () => void): Promise<void> => {
+      const expected = held?.createRevision;
+      return call(() => {
+        if (this.inCharge === null || this.#lock?.createRevision !== expected)
           throw new RegentError('REGENT_DEPOSED', 'another daemon is active, so nothing was written');
+        act();
+      });
+    };
+    const write = (act: () => void): Promise<void> =>
+      whileLocked(() => {
         if (this.refusesWrites) throw new RegentError('REGENT_STORE_UNREACHABLE', 'the infra etcd refused: permission denied');
         act();
         this.#revision += 1;
         this.#changed();
       });
-    const take = async (isFree = (): boolean => this.inCharge === null): Promise<boolean> => {
-      const requestedAtMs = clock.now();
-      const taken = await call(() => {
-        if (!isFree()) return false;
-        this.#lastActive = from;
-        this.#lease = { holder: from, revision: ++this.#revision, ttlMs: leaseMs, untilMs: this.#clock.now() + leaseMs };
-        lease = this.#lease;
-        return true;
-      });
-      if (taken) aliveUntilMs = requestedAtMs + leaseMs;
-      return taken;
+    /** As in etcd, a key that still exists keeps its create revision. */
+    const putLock = (lease: string): Lock => {
+      if (!this.#lives(lease)) throw new Error('etcdserver: requested lease not found');
+      const existing = this.inCharge === null ? null : this.#lock;
+      return (this.#lock = { holder: from, createRevision: existing?.createRevision ?? ++this.#revision, lease });
     };
-    const keepAlive = (callbacks: Parameters<ClusterStore['acquireLease']>[0]): void => {
-      const expire = (why: string): void => {
-        if (isClosed) return;
-        if (callbacks.mayRegain?.() !== true) return callbacks.onDeposed(why);
-        aliveUntilMs = 0;
-        leaseMs = regainedLeaseMs;
-        take(() => !isClosed && this.#lastActive === from).then(
-          (isTaken) => {
-            if (!isTaken) return callbacks.onDeposed(why);
-            keepAlive(callbacks);
-            callbacks.onRegained?.();
-          },
-          () => expire(why),
-        );
-      };
-      const renew = (): void => {
-        if (isClosed) return;
-        const requestedAtMs = clock.now();
-        call(() => {
-          if (this.#lease !== lease || lease === null || lease.untilMs <= this.#clock.now()) return false;
-          lease.untilMs = this.#clock.now() + leaseMs;
-          return true;
-        }).then(
-          (kept) => {
-            if (isClosed) return;
-            if (!kept) {
-              lease = null;
-              return expire('the lease expired');
-            }
-            aliveUntilMs = requestedAtMs + leaseMs;
-            clock.setTimeout(renew, daemonLeaseMs / 3);
-          },
-          () => {
-            if (isClosed) return;
-            if (clock.now() > aliveUntilMs) expire('the infra etcd was away for longer than the lease lasts');
-            else clock.setTimeout(renew, daemonLeaseMs / 6);
-          },
-        );
-      };
-      clock.setTimeout(renew, daemonLeaseMs / 3);
+    const takeIf = async (isFree: () => boolean, lease: string): Promise<boolean> => {
+      const lock = await call(() => (isFree() ? putLock(lease) : null));
+      taken = lock ?? taken;
+      return lock !== null;
     };
     return {
-      acquireLease: async (callbacks) => {
-        while (!(await take())) {
-          await new Promise<void>((resolve) => clock.setTimeout(resolve, 200));
-          callbacks.signal.throwIfAborted();
-        }
-        keepAlive(callbacks);
+      lock: {
+        now: () => clock.now(),
+        grant: (ttlMs) => call(() => this.grantLease(ttlMs)),
+        renew: (lease, timeoutMs) => call(() => this.keepAlive(lease) * 1000, timeoutMs),
+        take: (lease) => takeIf(() => this.inCharge === null, lease),
+        retake: (lease) => takeIf(() => this.#lock?.holder === from, lease),
+        attach: (lease) => whileLocked(() => void putLock(lease)),
+        awaitRelease: async (signal) => {
+          while (!signal.aborted && (await call(() => this.inCharge !== null)))
+            await new Promise<void>((resolve) => clock.setTimeout(resolve, lockPollMs));
+        },
+        hold: (_, untilMs) => void ([held, heldUntilMs] = [taken, untilMs]),
+        drop: () => void (held = taken = null),
+        // No other program changes the simulated keys.
+        listen: () => undefined,
       },
-      holdsLease: () => lease !== null && clock.now() < aliveUntilMs - leaseMs / 10,
+      holdsLease: () => held !== null && clock.now() < heldUntilMs,
       load: () =>
         call(() => ({
           generation: String(this.#revision),
@@ -322,9 +295,8 @@ export class SimStore {
           this.rollout = undefined;
         }),
       close: async () => {
-        isClosed = true;
-        if (this.#lease === lease) this.#lease = null;
-        lease = null;
+        held = taken = null;
+        this.revoke(from);
       },
     };
   }

@@ -4,6 +4,7 @@
  */
 import type { InspectionEvent } from 'xstate';
 import type { composeCluster } from '../composition.ts';
+import { leaseTerms } from '../domain/daemon-lease.ts';
 import { type EventCode, type RegentEvent } from '../domain/events/catalog.ts';
 import type { KernelPlacement } from '../domain/jupyter/kernels.ts';
 import { quorum } from '../domain/etcd/membership.ts';
@@ -35,6 +36,8 @@ export interface WorldOptions {
   readonly gateways?: number;
   /** Number of standby daemons. */
   readonly standbys?: number;
+  /** Default: true. */
+  readonly mayRegainLease?: boolean;
   /** Default: `accept-loss`, because simulated users write to etcd all the time. */
   readonly onQuorumLoss?: OnQuorumLoss;
   /** Default: `leader`. */
@@ -139,11 +142,7 @@ export class SimWorld {
       rosterReceived: (container) => this.kernels.reconcile(container),
       kernelsSaved: (container) => this.kernels.save(container),
     });
-    this.store = new SimStore(this.clock, this.network, {
-      daemonLeaseMs: standbys > 0 ? 2_000 : 5_000,
-      ...(standbys === 0 && { regainedLeaseMs: 60_000 }),
-      intentDeleted: (taskId) => this.safety.forgotten(taskId),
-    });
+    this.store = new SimStore(this.clock, this.network, { intentDeleted: (taskId) => this.safety.forgotten(taskId) });
     // Only an additional cluster needs a prefix for its place names.
     const prefix = beside === undefined ? '' : `${name}/`;
     this.gateways = Array.from({ length: gateways }, (_, k) => {
@@ -157,6 +156,7 @@ export class SimWorld {
       onQuorumLoss,
       placement,
       ownAgent,
+      leaseTerms: leaseTerms(standbys, options.mayRegainLease ?? true),
       compose,
       prefix,
       inspect,

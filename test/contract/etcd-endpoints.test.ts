@@ -8,6 +8,7 @@ import { createEtcdJsonClient } from '../../src/adapters/clients/etcd-json.ts';
 import { until, within } from '../support/deadline.ts';
 import { noEtcd, listening } from './servers.ts';
 import { stopEtcdProcess, eventually, spawnEtcd, type EtcdProcess } from './ports/real-etcd.ts';
+import { runLease } from '../support/daemon-lease.ts';
 
 const address = '127.60.9.11';
 const direct = `http://${address}:2379`;
@@ -61,9 +62,9 @@ describe('an etcd client with several endpoints', { skip: noEtcd }, () => {
   test('renews the daemon lock although every response is slow', async (t) => {
     const slow = await startMember(t);
     slow.delaysMs.set('/v3/lease/keepalive', 1_100);
-    const lock = createDaemonLock(connect({ endpoints: [slow.url], clusterName: 'slow', keyFile: '', leaseTtlSeconds: 5 }));
     const { promise, resolve } = Promise.withResolvers<string>();
-    await lock.acquire({ signal: t.signal, onDeposed: resolve }, async () => resolve('renewed'));
+    const lock = createDaemonLock(connect({ endpoints: [slow.url], clusterName: 'slow', keyFile: '' }), async () => resolve('renewed'));
+    t.after(runLease(lock, { onDeposed: resolve }).stop);
     const outcome = await promise;
     await lock.release();
     assert.equal(outcome, 'renewed');

@@ -11,6 +11,7 @@ import { createEtcdJsonClient } from '../../src/adapters/clients/etcd-json.ts';
 import { deleteStaleRecords } from '../../src/targets/local/control-plane/stale-records.ts';
 import { stopEtcdProcess, eventually, spawnEtcd, type EtcdProcess } from './ports/real-etcd.ts';
 import { noEtcd } from './servers.ts';
+import { acquireLease } from '../support/daemon-lease.ts';
 
 describe('the containers that died with the machine', { skip: noEtcd }, () => {
   const infraEtcd = ['http://127.60.1.11:2379'];
@@ -22,8 +23,8 @@ describe('the containers that died with the machine', { skip: noEtcd }, () => {
   let etcd: EtcdProcess;
 
   const daemon = async (): Promise<ClusterStore> => {
-    const store = createClusterStore({ endpoints: infraEtcd, clusterName: name, keyFile: join(stateDir, 'key'), leaseTtlSeconds: 1 });
-    await store.acquireLease({ signal: AbortSignal.timeout(5_000), onDeposed: () => undefined });
+    const store = createClusterStore({ endpoints: infraEtcd, clusterName: name, keyFile: join(stateDir, 'key') });
+    await acquireLease(store, { normalMs: 1_000 });
     return store;
   };
 

@@ -6,7 +6,7 @@ import type { ClusterStore, LaunchIntent, StoredCluster } from '../../ports/clus
 import type { IncidentStore } from '../../ports/incident-store.ts';
 import { unchangedGuard, connect, type ClusterStoreOptions } from './connection.ts';
 import { createDaemonLock } from './daemon-lock.ts';
-import { createFencedWrites } from './fenced-writes.ts';
+import { createFencedWrites, type FencedWrites } from './fenced-writes.ts';
 import { awaitGateways } from './gateway-reports.ts';
 import { createIncidentStore } from './incident-store.ts';
 import { listState } from './list-state.ts';
@@ -18,10 +18,10 @@ import { isCorrupt, parseFrameworkId, parseIntent, parseNames, parseCommands, pa
 export function createClusterStore(options: ClusterStoreOptions): ClusterStore & IncidentStore {
   const connection = connect(options);
   const { etcd, key, mirror, checkFormat, unreachable } = connection;
-  const lock = createDaemonLock(connection);
+  const lock = createDaemonLock(connection, () => writes.restore());
   const tamperCheck = createTamperCheck(connection);
-  const writes = createFencedWrites(connection, lock, tamperCheck);
-  const { write, restore } = writes;
+  const writes: FencedWrites = createFencedWrites(connection, lock, tamperCheck);
+  const { write } = writes;
   const { closeLostRoute, effectiveRoute, readVerifiedRoute, ...route } = createRouteStore(connection, lock, tamperCheck, writes);
   const put = (path: string, value: unknown): Promise<void> => write([{ put: path, value: JSON.stringify(value) }]);
 
@@ -29,7 +29,7 @@ export function createClusterStore(options: ClusterStoreOptions): ClusterStore &
     ...route,
     ...createSecretStore(connection, writes),
     ...createIncidentStore(connection, lock),
-    acquireLease: (callbacks) => lock.acquire(callbacks, restore),
+    lock,
     holdsLease: lock.isHeld,
     close: lock.release,
     awaitGateways: (epoch, signal) => awaitGateways(connection, epoch, signal),
@@ -65,7 +65,7 @@ export function createClusterStore(options: ClusterStoreOptions): ClusterStore &
           },
         );
       // Without the lock, the generation and the route below are placeholders, on which a daemon must never act.
-      if (lock.isRegaining) lock.require();
+      if (lock.isLost()) lock.require();
       const trusted = [frameworkId, names, commands, rollout, known === null ? null : route].filter((found) => found !== null);
       mirror.recordRead([...trusted, ...intents.keys, ...secrets.keys]);
       return {

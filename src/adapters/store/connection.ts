@@ -12,11 +12,6 @@ export interface ClusterStoreOptions {
   readonly clusterName: string;
   /** The file with the 32-byte key that encrypts the secrets. It is created with mode 0600 if it is missing. */
   readonly keyFile: string;
-  readonly leaseTtlSeconds?: number;
-  /** The time to live of the lease under which the daemon becomes active, until its renewals are punctual. Default: `leaseTtlSeconds`. */
-  readonly firstTtlSeconds?: number;
-  /** The time to live of a lease that replaces an expired one. Default: `firstTtlSeconds`. */
-  readonly regainedTtlSeconds?: number;
   /** Never creates or migrates the key file or a secret: a daemon of an earlier release may be using them. */
   readonly readOnly?: boolean;
   /** The daemon that becomes active records this in the store's format. */
@@ -37,15 +32,7 @@ export interface StoreConnection extends Required<ClusterStoreOptions> {
 }
 
 export function connect(options: ClusterStoreOptions): StoreConnection {
-  const {
-    endpoints,
-    clusterName,
-    leaseTtlSeconds = 5,
-    firstTtlSeconds = leaseTtlSeconds,
-    regainedTtlSeconds = firstTtlSeconds,
-    readOnly = false,
-    hasLogins = false,
-  } = options;
+  const { endpoints, clusterName, readOnly = false, hasLogins = false } = options;
   const prefix = `/regent/${clusterName}/`;
   const key = {
     format: formatKey(clusterName),
@@ -69,9 +56,6 @@ export function connect(options: ClusterStoreOptions): StoreConnection {
 
   return {
     ...options,
-    leaseTtlSeconds,
-    firstTtlSeconds,
-    regainedTtlSeconds,
     readOnly,
     hasLogins,
     etcd,

@@ -2,7 +2,7 @@
 import type { KeyValue, Operation } from '../clients/etcd-json.ts';
 import { RegentError } from '../../domain/errors.ts';
 import { unchangedGuard, type StoreConnection } from './connection.ts';
-import type { DaemonLock } from './daemon-lock.ts';
+import type { StoreLock } from './daemon-lock.ts';
 import { listState } from './list-state.ts';
 import type { TamperCheck } from './tamper-check.ts';
 
@@ -15,7 +15,7 @@ export interface FencedWrites {
 
 export function createFencedWrites(
   { etcd, key, mirror, prefix, unreachable }: StoreConnection,
-  lock: DaemonLock,
+  lock: StoreLock,
   { isTampered }: TamperCheck,
 ): FencedWrites {
   async function write(operations: readonly Operation[]): Promise<void> {

@@ -3,11 +3,11 @@ import { incidentLimits } from '../../domain/monitoring/incidents.ts';
 import type { IncidentRecord, IncidentStore } from '../../ports/incident-store.ts';
 import { createEtcdJsonClient, type Operation } from '../clients/etcd-json.ts';
 import type { StoreConnection } from './connection.ts';
-import type { DaemonLock } from './daemon-lock.ts';
+import type { StoreLock } from './daemon-lock.ts';
 import { incidentsUnder } from './list-state.ts';
 import { sealSecret, tryOpenBytes, type SecretLocation } from './secrets.ts';
 
-export function createIncidentStore(connection: StoreConnection, lock: DaemonLock): IncidentStore {
+export function createIncidentStore(connection: StoreConnection, lock: StoreLock): IncidentStore {
   const { clusterName, endpoints, key, keyFile, prefix, readKey, unreachable } = connection;
   // With a client of its own, a slow write neither takes a connection from the statechart nor makes it change its endpoint.
   const etcd = createEtcdJsonClient(endpoints);

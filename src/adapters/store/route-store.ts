@@ -11,7 +11,7 @@ import {
 } from '../../domain/jupyter/jupyter-route.ts';
 import type { ClusterStore } from '../../ports/cluster-store.ts';
 import { unchangedGuard, type StoreConnection } from './connection.ts';
-import type { DaemonLock } from './daemon-lock.ts';
+import type { StoreLock } from './daemon-lock.ts';
 import type { FencedWrites } from './fenced-writes.ts';
 import type { TamperCheck } from './tamper-check.ts';
 import { parseStoredRoute, readValue, type StoredEntry } from './values.ts';
@@ -29,7 +29,7 @@ export interface RouteStore extends Pick<ClusterStore, 'readRoute' | 'replaceRou
 
 export function createRouteStore(
   { etcd, key, mirror, unreachable }: StoreConnection,
-  lock: DaemonLock,
+  lock: StoreLock,
   { signed, isForged, isTampered }: TamperCheck,
   { write, verifyLockAndList }: FencedWrites,
 ): RouteStore {

@@ -91,7 +91,7 @@ export const releasedKeys: Readonly<Record<ShownChart, ReleasedKeys>> = {
   },
 };
 
-const releasedActors: Readonly<Record<string, string>> = { failover: 'gateway', fenceLostLeader: 'guardRoute', watchLease: 'watchCharge' };
+const releasedActors: Readonly<Record<string, string>> = { failover: 'gateway', fenceLostLeader: 'guardRoute', daemonLease: 'watchCharge' };
 
 /** The released name of one of the cluster chart's child actors. */
 export const releasedActor = (id: string): string => releasedActors[id] ?? id;

@@ -32,6 +32,7 @@ export type Update =
   | readonly ['storage', Events.ClusterToStorage]
   | readonly ['snapshots', Events.ClusterToSnapshots]
   | readonly ['rollout', Events.ClusterToRollout]
+  | readonly ['daemonLease', Events.LoadChanged]
   | readonly ['mesosSession', SubscriptionCommand]
   | readonly [`container-${number}`, Events.ClusterToContainer];
 

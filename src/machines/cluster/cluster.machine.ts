@@ -1,5 +1,5 @@
 /**
- * The root statechart. It acquires the daemon lease, loads the stored state, owns one `container` actor per slot, and combines the other
+ * The root statechart. It awaits the daemon lease, loads the stored state, owns one `container` actor per slot, and combines the other
  * charts' reports on the leader, members, hostnames and route. It decides placement and hostnames, and leaves other decisions to the chart
  * that observes their cause.
  */
@@ -10,7 +10,7 @@ import { sizes } from '../../domain/changes/operator-commands.ts';
 import { agents } from './agents.region.ts';
 import { chart, exitOnFailure } from './chart.ts';
 import { containers } from './containers.region.ts';
-import { initialContext, containerId, isFormed, sizeOf, contextFromStore } from './context.ts';
+import { initialContext, containerId, isFormed, sizeOf, contextFromStore, type On } from './context.ts';
 import { leadership } from './leadership.region.ts';
 import { canShrink } from './maintenance.actions.ts';
 import { maintenance } from './maintenance.region.ts';
@@ -30,28 +30,46 @@ import { advice, waiting } from '../shared/labels.ts';
 const leaseLabel = waiting('the lease, which a previous daemon may still hold', advice.infraEtcd);
 const loadingLabel = waiting('the infra etcd to return the cluster state', advice.infraEtcd);
 
+const onLeaseAttempt = {
+  'lease.acquired': 'loading',
+  'lease.failed': {
+    target: 'retryingLease',
+    actions: {
+      type: 'report',
+      params: ({ event }: { event: On<'lease.failed'> }) => createEvent('daemon.lease_pending', { reason: event.why }),
+    },
+  },
+} as const;
+
 export const clusterMachine = chart.createMachine({
   id: 'cluster',
   context: ({ input }) => initialContext(input),
   initial: 'acquiringLease',
-  invoke: { id: 'load', src: 'load', onError: exitOnFailure('load', '.deposed') },
-  on: { decision: { actions: withEvent('forwardReport') }, 'load.changed': { actions: withEvent('noteLoad') } },
+  invoke: [
+    { id: 'load', src: 'load', onError: exitOnFailure('load', '.deposed') },
+    {
+      id: 'daemonLease',
+      src: 'daemonLease',
+      input: ({ context }) => context.leaseTerms,
+      onError: exitOnFailure('daemonLease', '.deposed'),
+    },
+  ],
+  on: {
+    decision: { actions: withEvent('forwardReport') },
+    'load.changed': { actions: withEvent('noteLoad') },
+    'daemon.deposed': {
+      target: '.deposed',
+      actions: { type: 'report', params: ({ event }) => createEvent('daemon.lease_lost', { reason: event.why }) },
+    },
+  },
   states: {
     acquiringLease: {
       meta: leaseLabel,
       description: 'Only one daemon is active: the previous lease must expire first. Meanwhile a standby fences a lost leader.',
-      invoke: [
-        {
-          id: 'acquireLease',
-          src: 'acquireLease',
-          input: {},
-          onDone: 'loading',
-          onError: { target: 'retryingLease', actions: reportError('daemon.lease_pending') },
-        },
-        { id: 'fenceLostLeader', src: 'fenceLostLeader', input: {}, onError: exitOnFailure('fenceLostLeader') },
-      ],
+      invoke: { id: 'fenceLostLeader', src: 'fenceLostLeader', input: {}, onError: exitOnFailure('fenceLostLeader') },
+      on: onLeaseAttempt,
     },
-    retryingLease: retryState('acquiringLease', leaseLabel),
+    retryingLease: { ...retryState('acquiringLease', leaseLabel), on: onLeaseAttempt },
     loading: {
       tags: 'loading',
       meta: loadingLabel,
@@ -97,7 +115,6 @@ export const clusterMachine = chart.createMachine({
         { guard: 'hasStaleRoster', actions: 'shareRoster' },
       ],
       invoke: [
-        { id: 'watchLease', src: 'watchLease', input: {}, onError: exitOnFailure('watchLease') },
         {
           id: 'mesosSession',
           src: 'mesosSession',
@@ -132,10 +149,6 @@ export const clusterMachine = chart.createMachine({
         'session.failedOver': {
           target: 'deposed',
           actions: { type: 'report', params: ({ event }) => createEvent('mesos.superseded', { reason: event.why }) },
-        },
-        'daemon.deposed': {
-          target: 'deposed',
-          actions: { type: 'report', params: ({ event }) => createEvent('daemon.lease_lost', { reason: event.why }) },
         },
       },
       states: { containers, session, placement, agents, membership, leadership, maintenance, hostnames, route, storage },

@@ -22,12 +22,14 @@ import type { OnQuorumLoss } from '../../domain/etcd/quorum-recovery.ts';
 import type { ContainerSpec } from '../../domain/containers/container-spec.ts';
 import { launchSpec, type Rollout, type RolloutView } from '../../domain/changes/rollout.ts';
 import type { Snapshot } from '../../domain/etcd/snapshots.ts';
+import type { LeaseTerms } from '../../domain/daemon-lease.ts';
 import type { StoredCluster } from '../../ports/cluster-store.ts';
 import type { ContainerInput } from '../containers/container.context.ts';
 import type {
   ContainerToCluster,
   EvacuationToCluster,
   FailoverToCluster,
+  LeaseToCluster,
   LoadChanged,
   MembershipToCluster,
   RolloutCommand,
@@ -49,6 +51,7 @@ export interface ClusterInput {
   readonly placement?: KernelPlacement;
   /** The hostname of the only agent that can run on the daemon's host. By default, any agent may run there. */
   readonly ownAgent?: string | undefined;
+  readonly leaseTerms: LeaseTerms;
 }
 
 /** The planned removal of a container. */
@@ -86,6 +89,7 @@ export interface ClusterContext {
   /** Task ids of the containers that are evicted unless their etcd responds in time. */
   suspects: readonly string[];
   ownAgent: ClusterInput['ownAgent'];
+  leaseTerms: LeaseTerms;
   /** The `load` chart's last report. */
   isOverloaded: boolean;
   /** Task ids of the containers whose etcd was severely starved of CPU at its last health check. */
@@ -125,7 +129,7 @@ export type ClusterEvent =
   | FailoverToCluster
   | StorageToCluster
   | SnapshotsToCluster
-  | { type: 'daemon.deposed'; why: string }
+  | LeaseToCluster
   | { type: 'cluster.tearDown' }
   | RolloutToCluster
   | RolloutCommand
@@ -176,7 +180,8 @@ export type ClusterTag =
   | 'deposed';
 
 /** The initial context, before the daemon has acquired its lease. */
-export function initialContext({ name, size, need, image, onQuorumLoss, placement = 'leader', ownAgent }: ClusterInput): ClusterContext {
+export function initialContext(input: ClusterInput): ClusterContext {
+  const { name, size, need, image, onQuorumLoss, placement = 'leader', ownAgent, leaseTerms } = input;
   return {
     name,
     size,
@@ -197,6 +202,7 @@ export function initialContext({ name, size, need, image, onQuorumLoss, placemen
     markedGone: [],
     suspects: [],
     ownAgent,
+    leaseTerms,
     isOverloaded: false,
     slow: [],
     unconfirmed: [],

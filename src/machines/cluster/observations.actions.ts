@@ -72,7 +72,7 @@ export const observationActions = {
 
   shareLoad: enqueueWith((args, event: On<'load.changed'>) => {
     const containers = Array.from({ length: args.context.size }, (_, slot): Update => [containerId(slot), event]);
-    send(args, [...containers, ['failover', event], ['rollout', event]]);
+    send(args, [...containers, ['failover', event], ['rollout', event], ['daemonLease', event]]);
     updateChildren(args, { isOverloaded: event.isOverloaded });
   }),
 

@@ -2,7 +2,7 @@
 import { reportOfTask } from '../../domain/containers/container-reports.ts';
 import { limits } from '../shared/limits.ts';
 import { type ClusterContext, type On } from './context.ts';
-import { assignWith } from './setup.ts';
+import { assignWith, enqueueWith } from './setup.ts';
 
 /** Mesos finds an agent unreachable by a timeout too, so that counts only for an agent that cannot share the daemon's load. */
 function isHostLost({ markedGone, unconfirmed, reports, ownAgent }: ClusterContext, taskId: string): boolean {
@@ -18,7 +18,10 @@ export function graceMs(context: ClusterContext, taskId: string): number {
 }
 
 export const overloadActions = {
-  noteLoad: assignWith((_, { isOverloaded }: On<'load.changed'>) => ({ isOverloaded })),
+  noteLoad: enqueueWith(({ enqueue }, event: On<'load.changed'>) => {
+    enqueue.assign({ isOverloaded: event.isOverloaded });
+    enqueue.sendTo('daemonLease', event);
+  }),
 
   noteSlow: assignWith(({ context: { slow, reports } }, { taskId, isSlow }: On<'container.slow'>) => {
     const others = slow.filter((other) => other !== taskId && reportOfTask(reports, other) !== undefined);

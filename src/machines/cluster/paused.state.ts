@@ -13,17 +13,8 @@ const saving: ClusterTag[] = ['paused', 'savingCommand'];
 
 export const paused = chart.createStateConfig({
   description: 'Manual maintenance: containers keep running, and nothing is repaired.',
-  invoke: [
-    { id: 'watchLeasePaused', src: 'watchLease', input: {}, onError: exitOnFailure('watchLease') },
-    { id: 'certificates', src: 'certificates', onError: exitOnFailure('certificates') },
-  ],
-  on: {
-    'cluster.tearDown': 'tearingDown',
-    'daemon.deposed': {
-      target: 'deposed',
-      actions: { type: 'report', params: ({ event }) => createEvent('daemon.lease_lost', { reason: event.why }) },
-    },
-  },
+  invoke: { id: 'certificates', src: 'certificates', onError: exitOnFailure('certificates') },
+  on: { 'cluster.tearDown': 'tearingDown' },
   initial: 'savingPause',
   states: {
     savingPause: {

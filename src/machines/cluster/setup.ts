@@ -14,6 +14,7 @@ import { evacuationMachine } from '../kernels/evacuation.machine.ts';
 import { failoverMachine } from '../failover/failover.machine.ts';
 import { jobsMachine } from '../jobs/jobs.machine.ts';
 import { leaderWatchMachine } from '../etcd/leader-watch.machine.ts';
+import { daemonLeaseMachine } from '../lease/daemon-lease.machine.ts';
 import { loadMachine } from '../monitoring/load.machine.ts';
 import { membershipMachine } from '../etcd/membership.machine.ts';
 import { mesosSessionMachine } from '../mesos/mesos-session.machine.ts';
@@ -70,9 +71,8 @@ export const cluster = setup({
     jobs: jobsMachine,
     evacuation: evacuationMachine,
     certificates: certificatesMachine,
-    acquireLease: promiseSlot<void, Record<string, never>>('acquireLease'),
+    daemonLease: daemonLeaseMachine,
     fenceLostLeader: callbackSlot<Record<string, never>>('fenceLostLeader'),
-    watchLease: callbackSlot<Record<string, never>>('watchLease'),
     loadCluster: promiseSlot<StoredCluster, Record<string, never>>('loadCluster'),
     saveFrameworkId: promiseSlot<void, { frameworkId: string | null }>('saveFrameworkId'),
     publishNames: promiseSlot<Published, { names: NameTable; table: string; nodes: readonly ReachableNode[] }>('publishNames'),

@@ -9,6 +9,8 @@ export const tearingDown = chart.createStateConfig({
   tags: 'tearingDown',
   meta: waiting('Mesos to remove the framework and its tasks', advice.master),
   description: 'Requested by `down`: stops all repairs, tears down the framework and its tasks, then deletes their records.',
+  // A request in flight may still complete the teardown.
+  on: { 'daemon.deposed': {} },
   initial: 'removingFramework',
   states: {
     removingFramework: {

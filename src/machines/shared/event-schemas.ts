@@ -1,7 +1,7 @@
 /**
  * JSON Schemas of the events that the inspector's control may send. Statecharts do not validate events at run time, so a malformed one
- * would crash the daemon. `cluster.tearDown` and the events that change the image or other settings are deliberately omitted, so that the
- * inspector cannot send them.
+ * would crash the daemon. `cluster.tearDown`, the results of acquiring the daemon lease, and the events that change the image or other
+ * settings are deliberately omitted, so that the inspector cannot send them.
  */
 import { removalCauses } from '../../domain/events/container.ts';
 import { kernelPlacements } from '../../domain/jupyter/kernels.ts';
@@ -44,7 +44,7 @@ type Fields = {
   readonly [
     Event in KnownEvent as Exclude<
       Event['type'],
-      'cluster.tearDown' | `rollout.${string}` | 'daemon.logLevel' | 'daemon.egress' | 'kernels.place'
+      'cluster.tearDown' | `rollout.${string}` | `lease.${string}` | 'daemon.logLevel' | 'daemon.egress' | 'kernels.place'
     >
   ]: {
     readonly [Field in Exclude<keyof Event, 'type' | 'cause' | 'spec' | 'kernelWaitMs' | 'isUrgent' | 'isOverdue' | 'forMs'>]: object;

@@ -20,6 +20,8 @@ export type PressureFailed = { type: 'pressure.failed'; error: string };
 /** Load → cluster → container. */
 export type LoadChanged = { type: 'load.changed'; isOverloaded: boolean };
 
+export type LeaseToCluster = { type: 'lease.acquired' } | { type: 'lease.failed'; why: string } | { type: 'daemon.deposed'; why: string };
+
 /** Container → cluster. */
 export type ContainerToCluster =
   | { type: 'container.changed'; report: ContainerReport }

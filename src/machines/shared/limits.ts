@@ -151,6 +151,13 @@ export const limits = {
   severelyStarvedMsPerS: 1_000,
   starvedGraceMs: 60_000,
 
+  /** A standby's delay before it competes for the daemon lease again. A failed watch returns at once, so this avoids a busy loop. */
+  standbyRetryMs: 50,
+  /** A longer daemon lease is exchanged for a normal one after this many punctual renewals in a row. */
+  punctualRenewals: 10,
+  /** A daemon that cannot regain its lease for this long is probably cut off, and must stop reporting its stale view. */
+  regainLeaseMs: 60_000,
+
   /** Interval between measurements of the load on the daemon's host. */
   loadSampleMs: 2_000,
   /** An overload ends after this long without pressure. */

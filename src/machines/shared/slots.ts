@@ -20,6 +20,13 @@ export function callbackSlot<Input extends NonReducibleUnknown>(name: string): C
   });
 }
 
+/** A placeholder for an action with a synchronous effect. It throws unless `provide()` replaces it. */
+export function actionSlot<Params>(name: string): (args: unknown, params: Params) => void {
+  return () => {
+    throw new Error(`the action slot ${name} was not provided`);
+  };
+}
+
 /** The first line of an error, for the `reason` of an event. */
 export function reasonOf(error: unknown): string {
   const text = errorMessageOf(error);

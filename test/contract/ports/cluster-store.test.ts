@@ -5,7 +5,7 @@ import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { after, before, describe, test, type TestContext } from 'node:test';
+import { after, before, describe, mock, test, type TestContext } from 'node:test';
 import { setTimeout as pause } from 'node:timers/promises';
 import { createClusterStore } from '../../../src/adapters/store/cluster-store.ts';
 import { closing, initialRoute, opening, type GatewayReport } from '../../../src/domain/jupyter/jupyter-route.ts';
@@ -16,11 +16,14 @@ import { SimStore } from '../../../src/sim/store.ts';
 import { VirtualClock } from '../../../src/sim/virtual-clock.ts';
 import { noEtcd, TestEtcd } from '../servers.ts';
 import { pass, passUntil } from './virtual-time.ts';
+import { runLeaseOf, type LeaseOptions } from '../../support/daemon-lease.ts';
 
 /** One cluster's store, shared by several daemons and gateways. */
 interface World {
   /** Creates a new daemon's store client. */
   daemon(): ClusterStore;
+  /** Runs that daemon's lease, by default one of 2 s. */
+  lease(store: ClusterStore, options?: LeaseOptions): ReturnType<typeof runLeaseOf>;
   /** Revokes the active daemon's lease without notifying it. */
   revokeDaemonLease(): Promise<void>;
   /** Writes a gateway's report, under that gateway's lease. */
@@ -55,7 +58,7 @@ function cases(makeWorld: () => Promise<World>): void {
   let world: World;
   const never = new AbortController().signal;
   const activate = async (store: ClusterStore, onDeposed: (why: string) => void = () => undefined): Promise<ClusterStore> => {
-    await world.until(store.acquireLease({ signal: never, onDeposed }));
+    await world.until(world.lease(store, { onDeposed }).acquired);
     return store;
   };
   before(async () => {
@@ -105,7 +108,7 @@ function cases(makeWorld: () => Promise<World>): void {
     const first = await activate(world.daemon());
     const second = world.daemon();
     let isSecondIn = false;
-    const waiting = second.acquireLease({ signal: never, onDeposed: () => undefined }).then(() => (isSecondIn = true));
+    const waiting = world.lease(second).acquired.then(() => (isSecondIn = true));
     await world.pass(1_000);
     assert.equal(isSecondIn, false);
     await world.until(first.close());
@@ -139,7 +142,7 @@ function cases(makeWorld: () => Promise<World>): void {
       const [first, second] = [world.daemon(), world.daemon()];
       const { promise, resolve } = Promise.withResolvers<string>();
       const callbacks = { onDeposed: () => resolve('deposed'), onRegained: () => resolve('regained') };
-      await world.until(first.acquireLease({ signal: never, mayRegain: () => true, ...callbacks }));
+      await world.until(world.lease(first, { isOverloaded: true, ...callbacks }).acquired);
       await world.revokeDaemonLease();
       if (isSuperseded) await world.until((await activate(second)).close());
       assert.deepEqual([await world.until(promise), first.holdsLease()], [expected, !isSuperseded]);
@@ -147,6 +150,42 @@ function cases(makeWorld: () => Promise<World>): void {
       await (isSuperseded ? assert.rejects(saved, code('REGENT_DEPOSED')) : saved);
       await world.until(first.close());
     });
+
+  test('a lock that is attached to another lease ends with that one', async () => {
+    const [store, standby] = [world.daemon(), world.daemon()];
+    const { lock } = store;
+    const take = async (daemon: ClusterStore): Promise<boolean> => daemon.lock.take(await daemon.lock.grant(60_000));
+    const first = await world.until(lock.grant(60_000));
+    assert.equal(await world.until(lock.take(first)), true);
+    assert.equal(store.holdsLease(), false, 'only `hold` lets it act');
+    const second = await world.until(lock.grant(2_000));
+    for (const lease of [first, second]) lock.hold(lease, lock.now() + 1_800);
+    await world.until(lock.attach(second));
+    await world.until(store.saveNames(['exchanged']));
+    assert.deepEqual([await world.until(lock.renew(second)), await world.until(take(standby))], [2_000, false]);
+    await world.until(standby.lock.awaitRelease(never));
+    assert.deepEqual([store.holdsLease(), await world.until(lock.renew(second)), await world.until(lock.renew(first))], [false, 0, 60_000]);
+    assert.equal(await world.until(take(standby)), true);
+    await assert.rejects(world.until(lock.attach(first)));
+    await world.until(Promise.all([store.close(), standby.close()]));
+  });
+
+  test('a regained lease returns to the normal length after the overload', async () => {
+    const [store, standby] = [world.daemon(), world.daemon()];
+    const { promise: regained, resolve: onRegained } = Promise.withResolvers<void>();
+    const attach = mock.method(store.lock, 'attach');
+    const lease = world.lease(store, { regainedMs: 3_600_000, isOverloaded: true, onRegained });
+    await world.until(lease.acquired);
+    await world.revokeDaemonLease();
+    await world.until(regained);
+    lease.setOverloaded(false);
+    while (attach.mock.callCount() === 0) await world.pass(100);
+    await world.until(attach.mock.calls[0].result);
+    await world.until(store.saveNames(['shortened']));
+    lease.stop();
+    await world.until((await activate(standby)).close());
+    await world.until(store.close());
+  });
 
   test('replacing a route requires the expected value and the next epoch, and is idempotent', async () => {
     const store = await activate(world.daemon());
@@ -244,11 +283,12 @@ function cases(makeWorld: () => Promise<World>): void {
 async function simulated(): Promise<World> {
   const clock = new VirtualClock();
   const network = new Network(clock, new Random(1));
-  const store = new SimStore(clock, network, { daemonLeaseMs: 5_000, intentDeleted: () => undefined });
+  const store = new SimStore(clock, network, { intentDeleted: () => undefined });
   const leases = new Map<string, string>();
   let daemons = 0;
   return {
     daemon: () => store.port(`daemon-${++daemons}`),
+    lease: (daemon, options) => runLeaseOf(daemon, { normalMs: 2_000, clock, ...options }),
     revokeDaemonLease: async () => store.revoke(store.inCharge ?? ''),
     report: async (report) => {
       const lease = leases.get(report.id) ?? store.grantLease(30_000);
@@ -271,7 +311,8 @@ after(() => rmSync(folder, { recursive: true, force: true }));
 async function real({ url, client }: TestEtcd): Promise<World> {
   const leases = new Map<string, string>();
   return {
-    daemon: () => createClusterStore({ endpoints: [url], clusterName: 'contract', keyFile, leaseTtlSeconds: 2 }),
+    daemon: () => createClusterStore({ endpoints: [url], clusterName: 'contract', keyFile }),
+    lease: (daemon, options) => runLeaseOf(daemon, { normalMs: 2_000, ...options }),
     revokeDaemonLease: async () => {
       const holder = await client.get('/regent/contract/daemon');
       await client.revokeLease((JSON.parse(holder?.value ?? '{}') as { lease: string }).lease);
@@ -310,8 +351,8 @@ describe('the store in a real etcd', { skip: noEtcd }, () => {
     return { child, output };
   };
   const standBy = async (): Promise<ClusterStore> => {
-    const store = createClusterStore({ endpoints: [etcd.url], clusterName: 'contract', keyFile, leaseTtlSeconds: 2 });
-    await store.acquireLease({ signal: new AbortController().signal, onDeposed: () => undefined });
+    const store = createClusterStore({ endpoints: [etcd.url], clusterName: 'contract', keyFile });
+    await runLeaseOf(store, { normalMs: 2_000 }).acquired;
     return store;
   };
 

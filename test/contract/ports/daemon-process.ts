@@ -1,11 +1,12 @@
 /** A child process that holds the daemon lock. It prints `acts` while it is active, and the reason when it is deposed. */
 import { createClusterStore } from '../../../src/adapters/store/cluster-store.ts';
+import { acquireLease } from '../../support/daemon-lease.ts';
 
 const [endpoint = '', keyFile = '', leaseTtlSeconds = ''] = process.argv.slice(2);
-const store = createClusterStore({ endpoints: [endpoint], clusterName: 'contract', keyFile, leaseTtlSeconds: Number(leaseTtlSeconds) });
+const store = createClusterStore({ endpoints: [endpoint], clusterName: 'contract', keyFile });
 const print = (line: string): void => void process.stdout.write(`${line}\n`);
-await store.acquireLease({
-  signal: new AbortController().signal,
+await acquireLease(store, {
+  normalMs: Number(leaseTtlSeconds) * 1_000,
   onDeposed: (why) => {
     print(`deposed: ${why}`);
     process.exit(1);

@@ -8,7 +8,8 @@ import { defaultCommands } from '../../../src/domain/changes/operator-commands.t
 import { rolloutPhases } from '../../../src/domain/changes/rollout.ts';
 import { until, within } from '../../support/deadline.ts';
 import { noEtcd, listening } from '../servers.ts';
-import { useStoreParts } from './parts.ts';
+import { longLeaseMs, useStoreParts } from './parts.ts';
+import { acquireLease } from '../../support/daemon-lease.ts';
 
 const unset = { replaces: null, address: null, containerId: null, hostKeyFingerprint: null, initialCluster: null };
 const intent = { taskId: 't', slot: 0, incarnation: 1, agentId: 'a', hostname: 'h', etcdStarted: false, ...unset };
@@ -24,7 +25,7 @@ describe('the cluster store', { skip: noEtcd }, () => {
   const parts = useStoreParts();
 
   async function cluster(t: TestContext) {
-    const { endpoints, clusterName, keyFile, leaseTtlSeconds, other, key, signed, valueOf } = parts(t);
+    const { endpoints, clusterName, keyFile, other, key, signed, valueOf } = parts(t);
     const [etcd = ''] = endpoints as readonly string[];
     /** Each runs before one of the store's next transactions. */
     const meanwhile: (() => Promise<unknown>)[] = [];
@@ -33,11 +34,10 @@ describe('the cluster store', { skip: noEtcd }, () => {
         incoming.pipe(request(etcd + incoming.url, { method: 'POST' }, (response) => response.pipe(outgoing)).on('error', () => undefined));
       void Promise.resolve(incoming.url === '/v3/kv/txn' && meanwhile.shift()?.()).then(forward);
     });
-    const store = createClusterStore({ endpoints: [`http://127.0.0.1:${await listening(link)}`], clusterName, keyFile, leaseTtlSeconds });
+    const store = createClusterStore({ endpoints: [`http://127.0.0.1:${await listening(link)}`], clusterName, keyFile });
     t.after(() => store.close().then(() => link.close()));
     const restored: string[] = [];
-    const activate = (): Promise<void> =>
-      store.acquireLease({ signal: t.signal, onDeposed: () => undefined, onRestored: (keys) => void restored.push(...keys) });
+    const activate = (): Promise<void> => acquireLease(store, { normalMs: longLeaseMs, onRestored: (keys) => void restored.push(...keys) });
     return {
       store,
       other,
@@ -60,7 +60,7 @@ describe('the cluster store', { skip: noEtcd }, () => {
         t.mock.timers.enable({ apis: ['setTimeout'] });
         await activate();
         await work();
-        t.mock.timers.tick((leaseTtlSeconds * 1_000) / 3);
+        t.mock.timers.tick(longLeaseMs / 3);
         t.mock.timers.reset();
         await until('the audit restores keys', () => restored.length > 0);
         return restored.toSorted();

@@ -5,13 +5,13 @@ import { until } from '../../support/deadline.ts';
 import { noEtcd } from '../servers.ts';
 import { useStoreParts } from './parts.ts';
 
-const leases = { leaseTtlSeconds: 3, firstTtlSeconds: 9 };
+const leases = { normalMs: 3_000, firstMs: 9_000 };
 const shortenedWithinMs = 60_000;
 
 describe('the first lease', { skip: noEtcd }, () => {
   const parts = useStoreParts(leases);
   const isShortened = async ({ other, key }: ReturnType<typeof parts>): Promise<boolean> =>
-    (await other.keepAlive((await other.get(key.daemon))?.lease ?? '0')).ttlSeconds === leases.leaseTtlSeconds;
+    (await other.keepAlive((await other.get(key.daemon))?.lease ?? '0')).ttlSeconds === leases.normalMs / 1_000;
 
   test('outlasts work that blocks the new daemon for longer than the short lease', async (t) => {
     const { acquire, lock, writes, key, valueOf } = parts(t);

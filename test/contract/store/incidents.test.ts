@@ -12,6 +12,7 @@ import { listState } from '../../../src/adapters/store/list-state.ts';
 import { incidentLimits } from '../../../src/domain/monitoring/incidents.ts';
 import { eventually, spawnEtcd, stopEtcdProcess, type EtcdProcess } from '../ports/real-etcd.ts';
 import { noEtcd } from '../servers.ts';
+import { acquireLease } from '../../support/daemon-lease.ts';
 
 describe('records of incidents', { skip: noEtcd }, () => {
   const endpoints = ['http://127.60.1.61:2379'];
@@ -24,7 +25,7 @@ describe('records of incidents', { skip: noEtcd }, () => {
   async function activeDaemon(t: TestContext): Promise<ReturnType<typeof createClusterStore>> {
     const store = createClusterStore({ endpoints, clusterName: 'contract', keyFile });
     t.after(() => store.close());
-    await store.acquireLease({ signal: AbortSignal.timeout(30_000), onDeposed: () => undefined });
+    await acquireLease(store);
     return store;
   }
 

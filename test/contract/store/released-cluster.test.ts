@@ -34,6 +34,7 @@ import { startWebhook } from '../../support/receivers.ts';
 import { shownFor } from '../../support/shown-recording.ts';
 import { eventually, spawnEtcd, stopEtcdProcess, type EtcdProcess } from '../ports/real-etcd.ts';
 import { noEtcd } from '../servers.ts';
+import { acquireLease } from '../../support/daemon-lease.ts';
 
 const path = '/srv/team-notebooks';
 const notebookDir = { given: path, path, uid: 1234, gid: 1234, mountPoint: '/' };
@@ -126,7 +127,7 @@ function infraEtcdTests({ version, name: clusterName, events }: Release): void {
     await eventually(() => client.get('ready'));
     for (const [key, value] of Object.entries<string>(readJson('etcd.json'))) await client.put(key, value);
     store = createClusterStore({ endpoints, clusterName, keyFile, hasLogins: true });
-    await store.acquireLease({ signal: AbortSignal.timeout(30_000), onDeposed: () => undefined });
+    await acquireLease(store);
   });
   after(async () => {
     await store?.close();

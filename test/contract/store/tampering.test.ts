@@ -13,6 +13,7 @@ import { closing, type GatewayReport } from '../../../src/domain/jupyter/jupyter
 import type { ClusterStore, LaunchIntent } from '../../../src/ports/cluster-store.ts';
 import { until } from '../../support/deadline.ts';
 import { noEtcd, TestEtcd } from '../servers.ts';
+import { acquireLease } from '../../support/daemon-lease.ts';
 
 const intent = (taskId: string): LaunchIntent => ({
   taskId,
@@ -42,7 +43,6 @@ describe('tampering with the keys in a real etcd', { skip: noEtcd }, () => {
       endpoints: [etcd.url],
       clusterName: 'contract',
       keyFile: join(folder, 'key'),
-      leaseTtlSeconds: 2,
     });
   interface Daemon {
     readonly store: ClusterStore;
@@ -53,8 +53,8 @@ describe('tampering with the keys in a real etcd', { skip: noEtcd }, () => {
     const store = newStore();
     const deposed: string[] = [];
     const restored: string[] = [];
-    await store.acquireLease({
-      signal: new AbortController().signal,
+    await acquireLease(store, {
+      normalMs: 2_000,
       onDeposed: (why) => deposed.push(why),
       onRestored: (keys) => restored.push(...keys),
     });
@@ -163,9 +163,8 @@ describe('tampering with the keys in a real etcd', { skip: noEtcd }, () => {
     await store.replaceSecret('token', 'newer');
     await store.close();
     const restored: string[] = [];
-    await standby.acquireLease({
-      signal: new AbortController().signal,
-      onDeposed: () => undefined,
+    await acquireLease(standby, {
+      normalMs: 2_000,
       onRestored: (keys) => restored.push(...keys),
     });
     await standby.load();
@@ -233,7 +232,7 @@ describe('tampering with the keys in a real etcd', { skip: noEtcd }, () => {
       const refused = code('REGENT_UNKNOWN_FORMAT');
       await assert.rejects(open().secret('jupyter-token', never), refused);
       await assert.rejects(open().load(), refused);
-      await assert.rejects(open().acquireLease({ signal: t.signal, onDeposed: () => undefined }), refused);
+      await assert.rejects(acquireLease(open()), refused);
       await assert.rejects(deleteContainerState([etcd.url], 'old', keyFile, false), refused);
       assert.deepEqual((await client.list('/regent/old/')).keys, keys);
       assert.deepEqual(readFileSync(keyFile), oldKey);

@@ -932,12 +932,27 @@ export const mutants: readonly Mutant[] = [
     'store.saveIntent({ ...intent, address: null })',
   ),
   actors(
-    'store',
+    'lease',
     'deposed-unheard',
     'a daemon that is deposed does not hear of it',
-    "onDeposed = (why) => sendBack({ type: 'daemon.deposed', why });",
-    'onDeposed = () => void sendBack;',
+    "onLost: (why) => sendBack({ type: 'lock.lost', why }),",
+    'onLost: () => undefined,',
   ),
+  part(
+    'lease/setup',
+    'outgoing-lease-ignored',
+    'during an exchange, a daemon relies on the new lease, although the lock may still be attached to the old one',
+    '[lease, outgoing].filter(',
+    '[lease ?? outgoing].filter(',
+  ),
+  part(
+    'lease/setup',
+    'regained-lease-kept',
+    'a daemon keeps a regained lease until it exits',
+    '!(context.isOverloaded && leaseOf(context).ttlMs > context.terms.firstMs)',
+    'leaseOf(context).ttlMs <= context.terms.firstMs',
+  ),
+  machine('lease/daemon-lease', 'expired-lock-held', 'a daemon keeps acting after its lease has expired', "exit: 'dropLock',", ''),
   actors(
     'failover',
     'same-epoch',
@@ -1240,19 +1255,19 @@ export const mutants: readonly Mutant[] = [
     "if (isOverdue(this.#state, performance.now())) this.#take({ type: 'time.passed' });",
     '',
   ),
-  outward(
-    'adapters/store/daemon-lock',
+  actors(
+    'lease',
     'lease-from-answer',
     'a daemon counts its lease from the answer, which may have been long under way',
-    'aliveUntilMs = Math.max(aliveUntilMs, askedMs + ttl * 1000);',
-    'aliveUntilMs = Math.max(aliveUntilMs, performance.now() + ttl * 1000);',
+    '{ ...lease, askedMs, untilMs: askedMs + ttlMs }',
+    '{ ...lease, askedMs, untilMs: now() + ttlMs }',
   ),
-  outward(
-    'adapters/store/daemon-lock',
+  domain(
+    'daemon-lease',
     'charge-to-the-end',
     'a daemon acts until the very last moment of its lease',
-    'performance.now() < heldUntilMs() - heldTtlSeconds * 100',
-    'performance.now() < heldUntilMs() + heldTtlSeconds * 100',
+    'untilMs - ttlMs / 10',
+    'untilMs + ttlMs / 10',
   ),
   outward(
     'adapters/store/daemon-lock',

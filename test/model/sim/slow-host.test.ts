@@ -99,13 +99,36 @@ test('a daemon that does not measure the load violates the invariant', async (t)
 });
 
 test('a daemon of `run` exits when its lease expires, and its successors evict nothing', async (t) => {
-  const world = await healthyWorld(t, { compose: (ports, options) => composeCluster(ports, { ...options, mayRegainLease: false }) });
+  const world = await healthyWorld(t, { mayRegainLease: false });
   slowDown(world, 120_000);
   await world.run(180_000);
   await awaitState(world, 1_000);
   assert.notDeepEqual(world.eventsOf('daemon.lease_lost'), []);
   assert.deepEqual(world.eventsOf('daemon.lease_regained'), []);
 });
+
+for (const [when, afterMs, shortestMs, longestMs] of [
+  ['keeps its length while the overload lasts', 0, 55_000, 60_000],
+  ['returns to its normal length after the overload', 60_000, 3_000, 5_000],
+] as const)
+  test(`a regained lease ${when}`, async (t) => {
+    let isLoaded = true;
+    const world = await healthyWorld(t, { compose: measuringWhile(() => isLoaded) });
+    const place = world.store.inCharge ?? assert.fail();
+    await awaitState(world, 10_000, () => isOverloaded(world));
+    world.network.freeze(place);
+    await world.run(6_000);
+    world.network.wake(place);
+    await world.run(60_000);
+    isLoaded = false;
+    await world.run(afterMs);
+    assert.deepEqual([world.store.inCharge, world.eventsOf('daemon.lease_regained').length], [place, 1]);
+    // As after a power cut, nothing revokes the lease.
+    world.killDaemon();
+    assert.equal(await world.run(shortestMs, () => world.store.inCharge === null), false);
+    await world.run(longestMs - shortestMs + 100);
+    assert.deepEqual([world.store.inCharge, world.violations], [null, []]);
+  });
 
 for (const [what, share, cpuWaitMsPerS, graceMs] of [
   ['on a busy host', 0.4, limits.severelyStarvedMsPerS - 1, limits.unresponsiveMs],

@@ -150,6 +150,8 @@ const events: readonly AnyEventObject[] = [
   { type: 'storage.changed', available: true, why: '' },
   { type: 'storage.changed', available: false, why: 'it does not answer in time' },
   { type: 'decision', sentence: 'a container decides something' },
+  { type: 'lease.acquired' },
+  { type: 'lease.failed', why: 'the infra etcd did not answer' },
   { type: 'daemon.deposed', why: 'the lease ran out' },
   { type: 'cluster.tearDown' },
   { type: 'cluster.pause' },
@@ -287,8 +289,7 @@ describeStatechart(clusterMachine.provide({ delays: { overloadGraceMs } }) as un
   inputs: [{ name: 'c', size, need: { cpusMillis: 500, memMillis: 500_000 }, image: 'node', onQuorumLoss: 'auto' }],
   events: ({ snapshot }) => ((snapshot.context as ClusterContext).size > size ? [...events, ...extraSlotEvents] : events),
   answers: {
-    acquireLease: () => [undefined],
-    watchLease: () => [],
+    daemonLease: () => [],
     fenceLostLeader: () => [],
     loadCluster: () => [
       fresh,
@@ -374,10 +375,10 @@ describeStatechart(clusterMachine.provide({ delays: { overloadGraceMs } }) as un
     'while paused, it only keeps its lease, renews certificates and stores the pause': () => (step) => {
       if (!step.to.matches('paused')) return;
       assert.deepEqual(
-        step.started.map(({ slot }) => slot).filter((slot) => !['watchLease', 'saveCommands', 'certificates'].includes(slot)),
+        step.started.map(({ slot }) => slot).filter((slot) => !['saveCommands', 'certificates'].includes(slot)),
         [],
       );
-      assert.deepEqual(step.toldChildren, []);
+      assert.deepEqual(step.toldChildren.filter(({ id }) => id !== 'daemonLease'), []);
     },
     'a drained agent gets no container, and is emptied one container at a time while the cluster is healthy': () => (step) => {
       const { commands } = step.from.context as ClusterContext;
@@ -865,14 +866,14 @@ describeStatechart(clusterMachine.provide({ delays: { overloadGraceMs } }) as un
       const { isOverloaded, size } = contextOf(step);
       for (const { slot, input } of step.started) if (slot === 'container') assert.partialDeepStrictEqual(input, { isOverloaded });
       if (!isEvent(step, 'load.changed')) assert.equal(isOverloaded, (step.from.context as ClusterContext).isOverloaded);
-      else if (isManaging(step)) assert.equal(sentOf(step, 'load.changed').length, size + 2);
+      else assert.equal(sentOf(step, 'load.changed').length, isManaging(step) ? size + 3 : 1);
     },
     'an unused offer is declined at once': () => (step) => {
       if (!isEvent(step, 'offer.unused') || !step.from.matches('managing')) return;
       assert.deepEqual(step.toldChildren, [{ id: 'mesosSession', event: { type: 'offers.decline', offerIds: ['O1'], refuseSeconds: 0 } }]);
     },
     'a deposed daemon reports the loss of its lease and stops': () => (step) => {
-      if (!isEvent(step, 'daemon.deposed') || !step.from.matches('managing')) return;
+      if (!isEvent(step, 'daemon.deposed') || step.from.matches('tearingDown')) return;
       assert.equal(step.to.value, 'deposed');
       assert.deepEqual(fieldsOf(step, 'daemon.lease_lost'), [{ reason: 'the lease ran out' }]);
     },

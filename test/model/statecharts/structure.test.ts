@@ -19,7 +19,9 @@ const machines = Object.fromEntries((await allMachines()).map(({ file, machine }
 const goesOn = [
   'subscription',
   'followReports',
-  'watchLease',
+  'daemonLease',
+  'watchLock',
+  'keepAlive',
   'fenceLostLeader',
   'load',
   'watchPressure',
@@ -39,7 +41,10 @@ const goesOn = [
 const waitsForEver = {
   evacuation: 'each of its states has a deadline',
   awaitWork: 'it ends at the next due time, which may be a year away',
-  acquireLease: 'the lease of the daemon in charge ends only when that daemon does',
+  attachLock: 'the expiry of the outgoing lease ends the wait',
+  regainLease: 'as for acquireLease',
+  awaitRelease: 'the lease of the active daemon ends only when that daemon does',
+  acquireLease: 'each request has a timeout, and an abandoned attempt could leave the lock taken',
 };
 
 /** The source of a statechart's file and of its parts. They start with its name, unless it has its folder to itself. */

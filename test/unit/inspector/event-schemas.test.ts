@@ -8,6 +8,7 @@ import { containerMachine } from '../../../src/machines/containers/container.mac
 import { eventSchemas } from '../../../src/machines/shared/event-schemas.ts';
 import { failoverMachine } from '../../../src/machines/failover/failover.machine.ts';
 import { leaderWatchMachine } from '../../../src/machines/etcd/leader-watch.machine.ts';
+import { daemonLeaseMachine } from '../../../src/machines/lease/daemon-lease.machine.ts';
 import { loadMachine } from '../../../src/machines/monitoring/load.machine.ts';
 import { membershipMachine } from '../../../src/machines/etcd/membership.machine.ts';
 import { mesosSessionMachine } from '../../../src/machines/mesos/mesos-session.machine.ts';
@@ -29,7 +30,7 @@ const machines: readonly AnyStateMachine[] = [
   storageMachine,
 ];
 
-test('every external event of a statechart has a schema, except those that tear down or reconfigure the cluster', () => {
+test('every external event of a statechart has a schema, except those that activate the daemon, or tear down or reconfigure the cluster', () => {
   const taken = new Set(machines.flatMap((machine) => machine.events).filter((type) => !/^xstate\.|\*/.test(type)));
   assert.deepEqual(
     [...taken]
@@ -41,6 +42,8 @@ test('every external event of a statechart has a schema, except those that tear 
       'daemon.egress',
       'daemon.logLevel',
       'kernels.place',
+      'lease.acquired',
+      'lease.failed',
       'rollout.abort',
       'rollout.retiring',
       'rollout.saved',
@@ -50,11 +53,21 @@ test('every external event of a statechart has a schema, except those that tear 
   );
 });
 
+test('the inspector can send the daemon lease nothing that extends it', () => {
+  assert.deepEqual(
+    daemonLeaseMachine.events.filter((type) => Object.hasOwn(eventSchemas, type)),
+    ['load.changed'],
+  );
+});
+
 test('the inspector refuses cluster.tearDown and any event that lacks a required field', () => {
   const { feed, redactor } = watch(realClock);
-  const cluster = createActor(clusterMachine.provide({ actors: { fenceLostLeader: fromCallback(() => {}) } }), {
-    input: { name: 'a', size: 3, need: { cpusMillis: 1, memMillis: 1 }, image: 'node', onQuorumLoss: 'auto' },
-  });
+  const cluster = createActor(
+    clusterMachine.provide({ actors: { fenceLostLeader: fromCallback(() => {}), daemonLease: fromCallback(() => {}) } }),
+    {
+      input: { name: 'a', size: 3, need: { cpusMillis: 1, memMillis: 1 }, image: 'node', onQuorumLoss: 'auto' },
+    },
+  );
   cluster.subscribe({ error: () => {} });
   cluster.start();
   const controls = createControls({ feed, clock: realClock, redactor, actorOf: () => cluster, schemas: eventSchemas });

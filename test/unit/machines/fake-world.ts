@@ -10,6 +10,8 @@ import { evacuationMachine } from '../../../src/machines/kernels/evacuation.mach
 import { failoverMachine } from '../../../src/machines/failover/failover.machine.ts';
 import { jobsMachine } from '../../../src/machines/jobs/jobs.machine.ts';
 import { leaderWatchMachine } from '../../../src/machines/etcd/leader-watch.machine.ts';
+import { leaseTerms } from '../../../src/domain/daemon-lease.ts';
+import { daemonLeaseMachine } from '../../../src/machines/lease/daemon-lease.machine.ts';
 import { loadMachine } from '../../../src/machines/monitoring/load.machine.ts';
 import { membershipMachine } from '../../../src/machines/etcd/membership.machine.ts';
 import { nodeWatchMachine } from '../../../src/machines/containers/node-watch.machine.ts';
@@ -246,10 +248,17 @@ export class FakeWorld {
           roster: rosterMachine.provide({ actors: { sendRoster: slot('sendRoster', (): void => undefined) } }),
           jobs: jobsMachine.provide({ actors: { loadLedger: fromPromise(() => new Promise<Ledger>(() => undefined)) } }),
           evacuation: evacuationMachine.provide({ actors: { listKernels: slot('listKernels', (): readonly Kernel[] => []) } }),
-          acquireLease: slot('acquireLease', (): void => undefined),
+          daemonLease: daemonLeaseMachine.provide({
+            actors: {
+              acquireLease: slot('acquireLease', () => ({ lease: { id: '1', ttlMs: 5_000, askedMs: 0, untilMs: 5_000 }, atMs: 0 })),
+              keepAlive: fromCallback(() => undefined),
+              watchLock: fromCallback(() => undefined),
+            },
+            actions: { holdLock: () => undefined, dropLock: () => undefined },
+            delays: { renewalOverdue: 1e9, expiry: 1e9 },
+          }),
           load: loadMachine.provide({ actors: { watchPressure: fromCallback(() => undefined) } }),
           fenceLostLeader: fromCallback(() => undefined),
-          watchLease: fromCallback(() => undefined),
           loadCluster: slot('loadCluster', (): StoredCluster => ({
             generation: String(++world.generation),
             frameworkId: world.frameworkId,
@@ -286,7 +295,14 @@ export class FakeWorld {
       }),
       {
         id: 'cluster',
-        input: { name: 'regent', size: world.size, need: { cpusMillis: 500, memMillis: 512_000 }, image: 'node', onQuorumLoss: 'auto' },
+        input: {
+          name: 'regent',
+          leaseTerms: leaseTerms(0, false),
+          size: world.size,
+          need: { cpusMillis: 500, memMillis: 512_000 },
+          image: 'node',
+          onQuorumLoss: 'auto',
+        },
         clock: world.clock,
       },
     );

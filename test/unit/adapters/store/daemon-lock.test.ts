@@ -1,6 +1,5 @@
-/** The lock's timing, in virtual time. test/contract/ports/cluster-store.test.ts runs it against a real etcd. */
+/** The timing of the lock and its statechart, in virtual time. test/contract/ports/cluster-store.test.ts runs it against a real etcd. */
 import assert from 'node:assert/strict';
-import { getEventListeners } from 'node:events';
 import { test, type TestContext } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
 import type { StoreConnection } from '../../../../src/adapters/store/connection.ts';
@@ -8,6 +7,7 @@ import { createDaemonLock } from '../../../../src/adapters/store/daemon-lock.ts'
 import { Mirror } from '../../../../src/adapters/store/mirror.ts';
 import type { EtcdJsonClient } from '../../../../src/adapters/clients/etcd-json.ts';
 import { useVirtualTimers } from '../../../contract/virtual-timers.ts';
+import { runLease } from '../../../support/daemon-lease.ts';
 
 /** The fake etcd answers at once, so what does not settle within this turn of the event loop never will. */
 const atOnce = (promise: Promise<void>): Promise<void> => Promise.race([promise, setImmediate().then(() => assert.fail('still pending'))]);
@@ -38,22 +38,22 @@ function daemon(t: TestContext, holder: string | null = null) {
     },
   };
   const mirror = new Mirror();
-  const lock = createDaemonLock({
-    etcd,
-    mirror,
-    endpoints: [],
-    key: { daemon: 'daemon', format: 'format' },
-    leaseTtlSeconds: 6,
-    firstTtlSeconds: 6,
-    checkFormat: () => Promise.resolve(assert.ok((seen.formatChecks += 1) < 10, 'endless attempts')),
-    unreachable: (error: Error) => assert.fail(error),
-  } as unknown as StoreConnection);
-  const controller = new AbortController();
+  const lock = createDaemonLock(
+    {
+      etcd,
+      mirror,
+      endpoints: [],
+      key: { daemon: 'daemon', format: 'format' },
+      checkFormat: () => Promise.resolve(assert.ok((seen.formatChecks += 1) < 10, 'endless attempts')),
+      unreachable: (error: Error) => assert.fail(error),
+    } as unknown as StoreConnection,
+    () => Promise.resolve(void (seen.audits += 1)),
+  );
+  let lease: ReturnType<typeof runLease> | undefined;
   const acquire = (): Promise<void> =>
-    lock.acquire({ signal: controller.signal, onDeposed: (why) => void seen.deposed.push(why) }, () =>
-      Promise.resolve(void (seen.audits += 1)),
-    );
-  return { lock, seen, store, etcd, mirror, controller, acquire, pass };
+    (lease = runLease(lock, { normalMs: 6_000, onDeposed: (why) => void seen.deposed.push(why) })).acquired;
+  const stop = (): void => lease?.stop();
+  return { lock, seen, store, etcd, mirror, stop, acquire, pass };
 }
 
 test('the lease is renewed at each third of its time, and the store is audited only after a change', async (t) => {
@@ -96,23 +96,33 @@ test('an expired lease deposes the daemon at once', async (t) => {
   assert.deepEqual([lock.isHeld(), seen.deposed], [false, ['the lease expired']]);
 });
 
+test('a lock that another daemon has taken deposes the daemon at once', async (t) => {
+  const { lock, seen, acquire } = daemon(t);
+  await atOnce(acquire());
+  lock.lose('taken');
+  assert.deepEqual([lock.isHeld(), seen.deposed], [false, ['taken']]);
+});
+
 test('a released lock is revoked once, and a late renewal does not revive it', async (t) => {
-  const { lock, seen, store, acquire, pass } = daemon(t);
+  const { lock, seen, store, stop, acquire, pass } = daemon(t);
   await atOnce(acquire());
   const late = Promise.withResolvers<object>();
   store.renewal = () => late.promise;
   await pass(2_000);
+  stop();
   await lock.release();
   await lock.release();
+  lock.hold('7', Infinity);
   late.resolve({ ttlSeconds: 6, revision: '1' });
   await pass(7_000);
-  assert.deepEqual([lock.isHeld(), seen.revoked, seen.renewals, seen.audits, seen.deposed], [false, ['7'], [2_000], 0, []]);
+  assert.deepEqual([lock.isHeld(), seen.revoked, seen.renewals, seen.audits], [false, ['7'], [2_000], 0]);
 });
 
 test('a standby revokes the lease only of a holder that died on this machine', async (t) => {
   const first = daemon(t);
   await atOnce(first.acquire());
   const alive = { ...(JSON.parse(first.store.holder ?? '') as object), lease: '99' };
+  first.stop();
   await first.lock.release();
   for (const [holder, isRevoked] of [
     [alive, false],
@@ -120,23 +130,22 @@ test('a standby revokes the lease only of a holder that died on this machine', a
     [{ ...alive, startTicks: '0', bootId: 'elsewhere' }, false],
   ] as const) {
     t.mock.timers.reset();
-    const { lock, seen, controller, acquire, pass } = daemon(t, JSON.stringify(holder));
-    const acquired = acquire();
+    const { lock, seen, stop, acquire, pass } = daemon(t, JSON.stringify(holder));
+    void acquire();
     await pass(100);
     assert.deepEqual([seen.revoked.splice(0), seen.watches, lock.isHeld()], [isRevoked ? ['7', '99'] : ['7'], 1, false]);
-    controller.abort();
-    await assert.rejects(atOnce(acquired), { name: 'AbortError' });
+    stop();
     await pass(500);
-    assert.deepEqual([seen.revoked, seen.watches, getEventListeners(controller.signal, 'abort')], [[], 0, []]);
+    assert.deepEqual([seen.revoked, seen.watches], [[], 0]);
   }
 });
 
 test('a daemon does not act on a lock that another one took while it was stalled', async (t) => {
-  const { lock, store, etcd, controller, acquire } = daemon(t);
+  const { lock, store, etcd, stop, acquire } = daemon(t);
   const { get } = etcd;
   etcd.get = () => ((store.holder = JSON.stringify({ daemonId: 'd', pid: 1, bootId: 'b', startTicks: '1', lease: '8' })), get());
-  controller.abort();
-  await assert.rejects(atOnce(acquire()), { name: 'AbortError' });
+  await assert.rejects(atOnce(acquire()), /still pending/);
+  stop();
   assert.equal(lock.charge, null);
 });
 
@@ -176,11 +185,11 @@ test('extra renewals begin only when one has been unanswered for a fifth of the 
   assert.deepEqual([early, failedExtras()], [0, 1]);
 });
 
-for (const end of ['released', 'lost'])
-  test(`a lock that is ${end} leaves no timer that would keep the process alive`, async (t) => {
-    const { lock, acquire } = daemon(t);
+for (const end of ['stopped', 'lost'])
+  test(`a lease that is ${end} leaves no timer that would keep the process alive`, async (t) => {
+    const { lock, stop, acquire } = daemon(t);
     await atOnce(acquire());
-    if (end === 'released') await lock.release();
+    if (end === 'stopped') stop();
     else lock.lose('taken');
     const endedMs = Date.now();
     t.mock.timers.runAll();

@@ -11,6 +11,7 @@ import { RegentError } from '../../../../src/domain/errors.ts';
 import type { ClusterStore } from '../../../../src/ports/cluster-store.ts';
 import { closing, opening, type JupyterRoute } from '../../../../src/domain/jupyter/jupyter-route.ts';
 import { until } from '../../../support/deadline.ts';
+import { acquireLease } from '../../../support/daemon-lease.ts';
 
 interface StoredValue {
   readonly value: string;
@@ -101,7 +102,7 @@ class SlowEtcd {
 async function withStore(
   ttlSeconds: number,
   use: (store: ClusterStore, etcd: SlowEtcd) => Promise<void>,
-  mayRegain = () => false,
+  isOverloaded = false,
 ): Promise<void> {
   const etcd = new SlowEtcd();
   etcd.ttlSeconds = ttlSeconds;
@@ -116,10 +117,9 @@ async function withStore(
     endpoints: [`http://127.0.0.1:${(server.address() as AddressInfo).port}`],
     clusterName: 'slow',
     keyFile: join(folder, 'key'),
-    leaseTtlSeconds: ttlSeconds,
   });
   try {
-    await store.acquireLease({ signal: new AbortController().signal, onDeposed: () => undefined, mayRegain });
+    await acquireLease(store, { normalMs: ttlSeconds * 1_000, isOverloaded });
     await use(store, etcd);
   } finally {
     await store.close();
@@ -170,5 +170,5 @@ test('a daemon loads its state only after it has regained the lease', async () =
     await until('it has the lease', () => store.holdsLease());
     assert.notEqual((await store.load()).generation, '0');
   };
-  await withStore(3, check, () => true);
+  await withStore(3, check, true);
 });
