@@ -62,14 +62,23 @@ for (const activeDaemon of [false, true])
     world.end();
   });
 
+/** A world in which all members have responded, but the daemon has seen no leader. Only some seeds pass through that state. */
+async function respondingWithoutLeader(): Promise<SimWorld> {
+  for (let seed = 1; seed <= 50; seed += 1) {
+    const world = new SimWorld({ seed, size: 3, agents: 3 });
+    // Followers then learn of their leader late.
+    world.etcd.lagMs = 15_000;
+    world.startDaemon();
+    const context = (): ClusterContext => world.daemons.actorOf('daemon-1')?.getSnapshot().context ?? assert.fail('no daemon');
+    assert.ok(await world.run(60_000, () => context().healthy.length === 3));
+    if (!isFormed(context())) return world;
+    world.end();
+  }
+  return assert.fail('no seed reaches that state');
+}
+
 test('if most members die after they responded but before the daemon has seen a leader, etcd is recovered from the survivor', async () => {
-  const world = new SimWorld({ seed: 2, size: 3, agents: 3 });
-  // Followers then learn of their leader late.
-  world.etcd.lagMs = 15_000;
-  world.startDaemon();
-  const context = (): ClusterContext => world.daemons.actorOf('daemon-1')?.getSnapshot().context ?? assert.fail('no daemon');
-  assert.ok(await world.run(60_000, () => context().healthy.length === 3));
-  assert.equal(isFormed(context()), false);
+  const world = await respondingWithoutLeader();
   const [survivor = '', ...others] = world.containers.living.map(({ taskId }) => taskId);
   for (const taskId of others) world.kill(taskId);
   world.etcd.lagMs = 0;
