@@ -21,6 +21,9 @@ function renewals(run: Run): object[] {
   const effect = run.running.find(({ slot }) => slot === 'keepAlive');
   if (effect === undefined) return [];
   const outputs = [...results(effect.input.lease, run.last, run, [0, stallMs]), refused];
+  // This one stands for many renewals during an exchange that does not finish.
+  const { outgoing } = run.snapshot.context;
+  if (outgoing !== null) outputs.push(...results(effect.input.lease, { atMs: outgoing.untilMs }, run));
   return [{ type: 'renewal.failed' }, ...outputs.map((output) => ({ type: 'renewal.answered', output }))];
 }
 
