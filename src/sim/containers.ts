@@ -51,6 +51,10 @@ export interface SimContainer {
   isMember: boolean;
   /** Its etcd's revision before the last forced recovery. */
   survivorRevision?: string;
+  /** The forced recovery that is running in it. It continues if its daemon dies. */
+  rebuilding?: Promise<string> | undefined;
+  /** How often its etcd has been restarted after an exit. */
+  etcdRestarts: number;
   /** Runs the watchdog once: renews the serving lease if possible, and stops Jupyter if the lease has expired. */
   lookAtRight: () => void;
   /** Its Jupyter's response to a request for a proof of the serving lease. */
@@ -97,6 +101,9 @@ const jupyterRestartMs = 1_000;
 /** How long an initial member waits for the share, as in etcd/seed.py. */
 const seedWaitMs = 12_000;
 
+/** As in etcd's `finish` script. */
+const maxEtcdRestarts = 5;
+
 const addressAt = (k: number): string => `10.60.${k >> 8}.${k & 255}`;
 
 interface SimSnapshot extends Snapshot {
@@ -115,6 +122,8 @@ export class SimContainers {
   halfTables = 0;
   /** Maximum start time of a container; 0 selects the normal range. */
   slowStartMs = 0;
+  /** The time that a forced recovery takes beyond the usual, as with a large database. */
+  slowRebuildMs = 0;
   /** Where Jupyter crashes at startup: a task id, or `everywhere`. */
   brokenJupyter: Place | null = null;
   /** Whether followers preload a standby Jupyter. */
@@ -193,6 +202,7 @@ export class SimContainers {
       kernels: [],
       runs: [],
       isMember: false,
+      etcdRestarts: 0,
       lookAtRight: () => undefined,
       proveLease: () => null,
       reports: [],
@@ -247,6 +257,16 @@ export class SimContainers {
     container.jupyter = 'down';
     // A process that is killed by a signal has no exit status to report.
     this.#report(container, { kind: 'died', service: 'jupyter', isRequested: false });
+  }
+
+  /** Kills a container's etcd process, and does what its `finish` script does. */
+  killEtcd(taskId: string): void {
+    const container = this.#living.get(taskId);
+    if (container === undefined || container.frozen || !this.#etcd.runs(taskId)) return;
+    this.#report(container, { kind: 'died', service: 'etcd', isRequested: false });
+    if (this.#etcd.seesQuorum(taskId)) return this.#onEtcdDeath(taskId, 'TASK_FAILED, exited with status 70');
+    container.etcdRestarts += 1;
+    this.#etcd.restart(taskId, container.etcdRestarts > maxEtcdRestarts);
   }
 
   reportKernels(container: SimContainer): void {
@@ -360,14 +380,12 @@ export class SimContainers {
           }
           return isInitial ? { snapshot, skipped: [] } : null;
         }),
-      rebuildEtcd: (node, signal) =>
-        run(node, signal, [100, 900], (container) => {
-          const hasQuorum = this.#etcd.rightToldBy(container.taskId) !== undefined;
-          if (container.survivorRevision === undefined || !hasQuorum)
-            container.survivorRevision = this.#etcd.rebuild(container.taskId, from);
-          return container.survivorRevision;
+      rebuildEtcd: (node, signal) => run(node, signal, [20, 100], (container) => this.#rebuild(container, from)),
+      probeEtcd: (node, signal) =>
+        run(node, signal, [3, 30], ({ taskId, rebuilding }) => {
+          if (this.#etcd.unfinished.has(taskId)) return rebuilding === undefined ? 'failed' : 'recovering';
+          return this.#etcd.hasData(taskId) ? 'present' : 'absent';
         }),
-      hasFailedRebuild: (node, signal) => run(node, signal, [3, 30], ({ taskId }) => this.#etcd.stopped.has(taskId)),
       listSnapshots: (node, signal) => run(node, signal, [20, 100], (container) => this.#snapshotsSeenBy(container)),
       saveSnapshot: (node, { isUndo }, signal) => run(node, signal, [20, 400], (container) => this.#saveSnapshot(container, isUndo)),
       restoreSnapshot: (node, wanted, signal) =>
@@ -510,6 +528,23 @@ export class SimContainers {
 
   #onEtcdDeath(taskId: string, why: string): void {
     this.onEtcdDeath(taskId, why);
+  }
+
+  /** As in force-new-cluster.sh, a concurrent or late call changes nothing while an earlier recovery has its quorum. */
+  #rebuild(container: SimContainer, daemon: Place): Promise<string> | string {
+    const { taskId, survivorRevision, rebuilding } = container;
+    if (rebuilding !== undefined) return rebuilding;
+    if (survivorRevision !== undefined && this.#etcd.rightToldBy(taskId) !== undefined) return survivorRevision;
+    this.#etcd.beginRebuild(taskId, daemon);
+    const finish = async (): Promise<string> => {
+      await this.#wait(this.#random.int(80, 800) + this.slowRebuildMs);
+      while (container.frozen) await this.#wait(100);
+      container.rebuilding = undefined;
+      container.survivorRevision = this.#etcd.rebuild(taskId);
+      return container.survivorRevision;
+    };
+    container.rebuilding = finish();
+    return container.rebuilding;
   }
 
   #isJupyterBroken({ taskId, image }: SimContainer): boolean {

@@ -8,7 +8,7 @@
 import { RegentError } from '../domain/errors.ts';
 import type { MemberStatus } from '../domain/etcd/leadership.ts';
 import { peerUrlOf, quorum, type ListedMember } from '../domain/etcd/membership.ts';
-import type { PeerView } from '../domain/etcd/survivors.ts';
+import type { PeerView } from '../domain/etcd/recovery-plan.ts';
 import type { ServingLease } from '../domain/jupyter/serving-lease.ts';
 import type { EtcdCluster, EtcdEndpoint } from '../ports/etcd-cluster.ts';
 import type { EtcdStart } from '../ports/node-shell.ts';
@@ -47,8 +47,10 @@ interface Process {
    * `--strict-reconfig-check`: rejects membership changes that risk the quorum, such as adding while a voter was connected for under 5 s.
    */
   readonly isStrict: boolean;
-  /** Whether it has ever been connected to a leader. Until then, etcd serves no client. */
+  /** Whether it has ever been connected to a leader. */
   hasJoined: boolean;
+  /** Whether it has had a leader since its process started. Until then, etcd serves no client. */
+  isServing: boolean;
   /** When it connected to the leader; `null` while it is disconnected. */
   connectedSinceMs: number | null;
   /** The part of the log that this member has received. */
@@ -65,6 +67,8 @@ interface Process {
 
 interface Cluster {
   readonly token: string;
+  /** The cluster from whose survivor this one was forced. */
+  readonly origin?: Cluster;
   /** Name of the Regent cluster that the initial members belong to. */
   readonly owner: string;
   readonly processes: Set<Process>;
@@ -87,10 +91,16 @@ interface Rebuilding {
   readonly voters: number;
   /** The survivor's revision. */
   readonly revision: string;
+  /** The survivor's keys. */
+  readonly own: ReadonlyMap<string, string>;
   /** The keys of the most up-to-date member that the daemon can reach. */
   readonly known: ReadonlyMap<string, string>;
   /** Whether the survivor lacks a committed client write. */
   readonly losesWrites: boolean;
+  /** The other members of the old cluster that have client writes which the survivor lacks. */
+  readonly ahead: readonly Place[];
+  /** The members from which a new cluster has already been forced, or is being forced, and those that have joined them. */
+  readonly rivals: readonly Place[];
 }
 
 export interface EtcdRules {
@@ -113,6 +123,8 @@ export interface Truth {
   readonly keys: ReadonlyMap<string, string>;
 }
 
+const isAhead = ({ log }: Process, other: Process): boolean => log.revision > other.log.revision && log.keys !== other.log.keys;
+
 export class SimEtcd {
   readonly #clock: VirtualClock;
   readonly #random: Random;
@@ -128,8 +140,10 @@ export class SimEtcd {
   readonly frozen = new Set<Place>();
   /** While set, a forced recovery stops the member and cannot start it again, as on a full disk. */
   failsToRebuild = false;
-  /** The members that such a failure has left stopped. They keep their data. */
+  /** The members whose process is stopped, by a recovery or after too many restarts. They keep their data. */
   readonly stopped = new Set<Place>();
+  /** The members whose recovery has begun, and has not succeeded yet. */
+  readonly unfinished = new Set<Place>();
   /** Maximum extra time that a new learner needs to catch up. Followers lag by up to a fifth of it. */
   lagMs = 0;
   /** A separate generator, so that replication lag does not change the world's random sequence. */
@@ -171,6 +185,7 @@ export class SimEtcd {
       cluster,
       isStrict: true,
       hasJoined: false,
+      isServing: false,
       connectedSinceMs: null,
       log: start.initialClusterState === 'new' ? cluster.seed : emptyLog,
       isCatchingUp: false,
@@ -183,44 +198,61 @@ export class SimEtcd {
   }
 
   /**
-   * Forces a new cluster with this member as its only one, keeping its log. The other old members are not notified.
+   * Stops a member for a forced recovery, which `rebuild` completes.
    *
    * @param daemon the daemon that requests the recovery
-   * @returns the survivor's revision
    */
-  rebuild(taskId: Place, daemon: Place): string {
+  beginRebuild(taskId: Place, daemon: Place): void {
     const process = this.#running.get(taskId);
     if (process === undefined) throw new Error('etcd does not run');
-    if (this.failsToRebuild) {
-      this.stopped.add(taskId);
-      throw new Error('it does not lead');
-    }
-    this.stopped.delete(taskId);
+    if (this.unfinished.has(taskId)) return;
     const { cluster } = process;
-    const others = [...cluster.processes].filter((other) => other !== process && this.#isVoter(other));
+    const others = this.#processes(cluster).filter((other) => other !== process);
+    const voters = others.filter((other) => this.#isVoter(other) && this.runs(other.taskId));
     // Shortly after a connectivity change, the daemon's probe may have missed a member, so only the survivor's data is required.
     const isStable = this.#clock.now() - this.#changedMs > probeToRecoveryMs;
-    const reachable = others.filter(
+    const reachable = voters.filter(
       (other) =>
         isStable &&
+        other.isServing &&
         !this.frozen.has(other.taskId) &&
         this.#network.reaches(daemon, other.taskId) &&
         this.#network.reaches(other.taskId, daemon),
     );
-    const { keys: known } = reachable.reduce((most, { log }) => (log.index > most.index ? log : most), process.log);
-    const revision = String(process.log.revision);
     this.#rules.rebuilding(taskId, {
-      running: others.length + 1,
+      running: voters.length + Number(this.runs(taskId)),
       voters: this.#voters(cluster).length,
-      revision,
-      known,
+      revision: String(process.log.revision),
+      own: process.log.keys,
+      known: reachable.reduce((most, { log }) => (log.index > most.index ? log : most), process.log).keys,
       losesWrites: process.log.keys !== cluster.log.keys,
+      ahead: others.filter((other) => isAhead(other, process)).map((other) => other.taskId),
+      rivals: [...this.#running.values()]
+        .filter((other) => other.cluster.origin === cluster || (other.cluster === cluster && this.unfinished.has(other.taskId)))
+        .map((other) => other.taskId),
     });
+    this.unfinished.add(taskId);
+    this.restart(taskId, true);
+  }
+
+  /**
+   * Starts a new cluster with this member as its only one, keeping its log. The other old members are not notified.
+   *
+   * @returns the survivor's revision
+   */
+  rebuild(taskId: Place): string {
+    const process = this.#running.get(taskId);
+    if (process === undefined || this.failsToRebuild) throw new Error('it does not lead');
+    this.stopped.delete(taskId);
+    this.unfinished.delete(taskId);
+    const { cluster } = process;
+    const revision = String(process.log.revision);
     this.#end(process);
     process.log = this.#bumped(process.log);
     const forced: Cluster = {
       ...cluster,
       token: `${cluster.token} of ${taskId}`,
+      origin: cluster,
       processes: new Set(),
       members: cluster.members.filter(({ id }) => id === process.memberId),
       log: process.log,
@@ -257,7 +289,38 @@ export class SimEtcd {
   }
 
   runs(taskId: Place): boolean {
+    return this.#running.has(taskId) && !this.stopped.has(taskId);
+  }
+
+  /** Whether the container has a member's data, even if its process is stopped. */
+  hasData(taskId: Place): boolean {
     return this.#running.has(taskId);
+  }
+
+  /** Whether a majority of some cluster's voters answers this member's container, without counting the member itself. */
+  seesQuorum(taskId: Place): boolean {
+    const own = this.#running.get(taskId);
+    const answers = (other: Process): boolean => own !== undefined && other !== own && this.#isVoter(other) && this.#meets(own, other);
+    return (this.#byOwner.get(clusterOf(taskId)) ?? []).some(
+      (cluster) => this.#processes(cluster).filter(answers).length >= quorum(this.#voters(cluster).length),
+    );
+  }
+
+  /** Restarts a member's process with its data or, with `staysDown`, only stops it. */
+  restart(taskId: Place, staysDown = false): void {
+    const process = this.#running.get(taskId);
+    if (process === undefined) return;
+    Object.assign(process, { isServing: false, leaderId: '0', connectedSinceMs: null });
+    if (staysDown) this.stopped.add(taskId);
+    if (process.cluster.leader === process) process.cluster.leader = null;
+    this.reconsider();
+  }
+
+  /** Whether this member has client writes that no other member has. */
+  hasOnlyCopy(taskId: Place): boolean {
+    const own = this.#running.get(taskId);
+    const others = [...this.#running.values()].filter((other) => other !== own && clusterOf(other.taskId) === clusterOf(taskId));
+    return own !== undefined && own.log.keys !== own.cluster.seed.keys && own.hasJoined && others.every((other) => isAhead(own, other));
   }
 
   /** The watchdog's linearizable read of the serving lease: the holder, `null` for none, or `undefined` without a quorum. */
@@ -288,7 +351,7 @@ export class SimEtcd {
   /** The log that a snapshot of this member would contain. Throws if its etcd is not running. */
   heldBy(taskId: Place): Log {
     const process = this.#running.get(taskId);
-    if (process === undefined) throw new Error('connection refused');
+    if (process === undefined || this.stopped.has(taskId)) throw new Error('connection refused');
     return process.log;
   }
 
@@ -403,7 +466,7 @@ export class SimEtcd {
         () => {
           const process = this.#running.get(endpoint.taskId);
           if (process === undefined || this.stopped.has(endpoint.taskId)) throw new Error('connection refused');
-          if (this.frozen.has(endpoint.taskId) || !process.hasJoined) return new Promise<T>(() => undefined);
+          if (this.frozen.has(endpoint.taskId) || !process.isServing) return new Promise<T>(() => undefined);
           return serve(process);
         },
         { timeoutMs, code: 'REGENT_ETCD_UNREACHABLE' },
@@ -436,7 +499,7 @@ export class SimEtcd {
           endpoints.map(({ taskId }) => taskId),
           (taskId): MemberStatus | null => {
             const process = this.#running.get(taskId);
-            if (process?.hasJoined !== true || this.frozen.has(taskId) || this.stopped.has(taskId)) return null;
+            if (process?.isServing !== true || this.frozen.has(taskId) || this.stopped.has(taskId)) return null;
             return {
               taskId,
               memberId: process.memberId,
@@ -458,7 +521,7 @@ export class SimEtcd {
         const viewOf = (taskId: Place): PeerView | null => {
           const process = this.#running.get(taskId);
           if (process === undefined || this.frozen.has(taskId) || this.stopped.has(taskId)) return null;
-          return { taskId, hasJoined: process.hasJoined, members: process.cluster.members };
+          return { hasJoined: process.hasJoined, members: process.cluster.members, clusterId: process.cluster.token };
         };
         return (await this.#network.gather(from, [endpoint.taskId], viewOf, 700))[0] ?? null;
       },
@@ -623,6 +686,7 @@ export class SimEtcd {
   }
 
   #meets(a: Process, b: Process): boolean {
+    if (this.stopped.has(a.taskId) || this.stopped.has(b.taskId)) return false;
     if (a === b) return !this.frozen.has(a.taskId);
     return (
       !this.frozen.has(a.taskId) &&
@@ -692,6 +756,7 @@ export class SimEtcd {
 
   #follow(process: Process, cluster: Cluster): void {
     process.hasJoined = true;
+    process.isServing = true;
     process.connectedSinceMs ??= this.#clock.now();
     this.#catchUpLater(process);
     const { term } = cluster;

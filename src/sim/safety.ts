@@ -2,6 +2,7 @@
 import { type RegentEvent } from '../domain/events/catalog.ts';
 import { parseHostsTable } from '../domain/containers/hosts-table.ts';
 import { quorum } from '../domain/etcd/membership.ts';
+import type { QuorumLoss } from '../domain/etcd/quorum-advice.ts';
 import { nameAt } from '../domain/containers/naming.ts';
 import type { SimContainer } from './containers.ts';
 import type { ClusterRules } from './infrastructure.ts';
@@ -14,6 +15,8 @@ import type { SimWorld } from './world.ts';
 const raceWindowMs = 1_000;
 /** How long a fault can go undetected: the daemon's interval for polling etcd's members, plus the duration of a poll. */
 const detectionDelayMs = 3_000;
+/** How old the survey behind the advice can be. */
+const adviceAgeMs = 20_000;
 
 export class SafetyChecker {
   readonly #world: SimWorld;
@@ -26,6 +29,8 @@ export class SafetyChecker {
   readonly #members = new Map<string, string>();
   /** The forced recoveries so far, each as its survivor and revision. */
   readonly #wentBack = new Set<string>();
+  /** The members that the latest recovery has named as possibly ahead of its source. */
+  #announced: readonly string[] = [];
   #lastEpoch = 0;
   /** The container in which a daemon last started Jupyter. */
   #startedLast = '';
@@ -45,7 +50,13 @@ export class SafetyChecker {
   rules(): Omit<ClusterRules, 'etcdDied' | 'restored'> {
     return {
       bootstrapping: (initialMember) => this.#bootstrapped(initialMember),
-      rebuilding: (survivor, { running, voters, revision }) => {
+      rebuilding: (survivor, { running, voters, revision, ahead }) => {
+        const { intents, survivors } = this.#world.store;
+        if (survivors.at(-1)?.taskId !== survivor)
+          this.#broken(`a new cluster is forced from ${survivor}, which is not the stored survivor`);
+        // A container without an intent has already been given up.
+        for (const taskId of ahead.filter((member) => intents.has(member) && !this.#announced.includes(member)))
+          this.#broken(`a new cluster is forced from ${survivor} without a warning that ${taskId} has later writes`);
         if (running >= quorum(voters))
           this.#broken(`a new cluster is forced from ${survivor} while ${running} of ${voters} voters are running`);
         this.#wentBack.add(recoveryKey(survivor, revision));
@@ -69,10 +80,20 @@ export class SafetyChecker {
   /** Checks a daemon's event: a reported recovery must name the actual survivor and revision, and no bug may restart the daemon. */
   said(place: Place, { code, fields, sentence }: RegentEvent): void {
     if (code === 'daemon.actor_failed') this.#broken(`${place} exits: ${sentence}`);
+    if (code === 'quorum.discarding_members') this.#announced = fields.members;
     if (code !== 'quorum.forced' && code !== 'quorum.recovered') return;
     const { taskId: survivor, revision } = fields;
     if (this.#wentBack.has(recoveryKey(survivor, revision))) return;
     this.#broken(`${place} reports a recovery at revision ${revision}, which is not the revision of ${survivor}`);
+  }
+
+  /** Checks that the advice names every member that it gives up although that member has the only copy of a write. */
+  advised({ survivor, possiblyAhead = [] }: QuorumLoss): void {
+    const { clock, containers, etcd, lastFaultMs, name, store } = this.#world;
+    if (this.#world.leader !== null || clock.now() - lastFaultMs <= adviceAgeMs) return;
+    for (const { taskId } of containers.livingOf(name))
+      if (taskId !== survivor && store.intents.has(taskId) && etcd.hasOnlyCopy(taskId) && !possiblyAhead.includes(taskId))
+        this.#broken(`the advice gives up ${taskId} without a warning that it has later writes than ${survivor ?? 'the snapshot'}`);
   }
 
   /** Checks that no member restarts with an empty disk. Its votes are stored only there, so it could vote twice in a term. */
@@ -108,10 +129,13 @@ export class SafetyChecker {
     if (this.#world.store.commands.isPaused) this.#broken(`${place} ${what} while the cluster is paused`);
   }
 
-  /** Checks that the remaining voters still form a quorum after a daemon kills this container. */
+  /** Checks that a daemon's kill of this container leaves a quorum, and destroys no last copy unannounced. */
   kill(place: Place, taskId: string): void {
     const { clock, containers, etcd, lastFaultMs, name, slowHost } = this.#world;
     const voters = etcd.voters(name);
+    const isDeliberate = !this.#doomed.has(taskId) && clock.now() - lastFaultMs > detectionDelayMs && !this.#givenUp.has(taskId);
+    if (isDeliberate && etcd.hasOnlyCopy(taskId) && !this.#announced.includes(taskId))
+      this.#broken(`${place} kills ${taskId} without a warning that it has the only copy of a write`);
     this.#doomed.add(taskId);
     if (this.#givenUp.has(taskId)) this.#strays.add(taskId);
     if (voters?.includes(taskId) !== true || !etcd.runs(taskId)) return;

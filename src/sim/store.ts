@@ -11,6 +11,7 @@ import {
 import type { NameTable } from '../domain/containers/naming.ts';
 import { defaultCommands, type StoredCommands } from '../domain/changes/operator-commands.ts';
 import type { Rollout } from '../domain/changes/rollout.ts';
+import type { ChosenSurvivor } from '../domain/etcd/recovery-plan.ts';
 import type { ClusterStore, LaunchIntent } from '../ports/cluster-store.ts';
 import type { Network, Place } from './network.ts';
 import type { VirtualClock } from './virtual-clock.ts';
@@ -46,8 +47,12 @@ export class SimStore {
   names: NameTable = [];
   commands: StoredCommands = defaultCommands;
   rollout: Rollout | undefined;
+  /** Every survivor that was stored, the current one last. */
+  survivors: readonly ChosenSurvivor[] = [];
   /** Rejects the daemon's writes while reads and leases keep working, as after enabling authentication or with a full disk. */
   refusesWrites = false;
+  /** Rejects only the writes of operator commands, which delays them beyond later writes. */
+  refusesCommands = false;
   route: JupyterRoute = initialRoute;
   /** The latest report of each gateway process, with the lease that it is attached to. */
   readonly #reports = new Map<string, { readonly report: GatewayReport; readonly lease: string }>();
@@ -233,12 +238,15 @@ export class SimStore {
         }),
       saveCommands: (commands) =>
         write(() => {
+          if (this.refusesCommands) throw new RegentError('REGENT_STORE_UNREACHABLE', 'etcdserver: request timed out');
           this.commands = commands;
         }),
       saveRollout: (rollout) =>
         write(() => {
           this.rollout = rollout;
         }),
+      saveSurvivor: (survivor) => write(() => void (this.survivors = [...this.survivors, survivor])),
+      readSurvivor: () => call(() => this.survivors.at(-1) ?? null),
       readRoute: () => call(() => this.route),
       replaceRoute: (expected, next) =>
         write(() => {
@@ -293,6 +301,7 @@ export class SimStore {
           this.names = [];
           this.commands = defaultCommands;
           this.rollout = undefined;
+          this.survivors = [];
         }),
       close: async () => {
         held = taken = null;

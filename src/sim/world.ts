@@ -135,7 +135,11 @@ export class SimWorld {
         rules.rebuilding(survivor, rebuilding);
         if (rebuilding.losesWrites && onQuorumLoss !== 'accept-loss' && !this.#isLossAccepted)
           this.#violated(`recovery from ${survivor} loses acknowledged writes without confirmation`);
-        this.etcdClients.wentBack(rebuilding.known);
+        if (rebuilding.rivals.length > 0 && !this.#isLossAccepted)
+          this.#violated(`a second etcd cluster is forced from ${survivor}, beside that of ${rebuilding.rivals.join(', ')}`);
+        // A repeated attempt keeps its survivor, even if a more up-to-date member has returned since.
+        const isRepeated = this.store.survivors.at(-2)?.taskId === survivor;
+        this.etcdClients.wentBack(isRepeated ? rebuilding.own : rebuilding.known);
       },
       restored: (_, keys) => this.etcdClients.wentBack(keys),
       etcdDied: (taskId, why) => this.kill(taskId, why),
@@ -305,6 +309,7 @@ export class SimWorld {
     this.containers.broken = 0;
     this.containers.halfTables = 0;
     this.containers.slowStartMs = 0;
+    this.containers.slowRebuildMs = 0;
     this.containers.share.heal();
     for (const gateway of this.gateways) gateway.start();
     this.store.isMute = false;

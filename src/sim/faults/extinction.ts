@@ -1,5 +1,6 @@
 /** Faults that kill all or most etcd members, so that the cluster must be bootstrapped again or recovered. */
 import { quorum } from '../../domain/etcd/membership.ts';
+import type { Random } from '../random.ts';
 import type { SimWorld } from '../world.ts';
 import type { Fault } from './fault.ts';
 
@@ -7,6 +8,17 @@ import type { Fault } from './fault.ts';
 function killEveryContainer(world: SimWorld, why: string): number {
   const { length } = world.containers.livingOf(world.name).map(({ taskId }) => world.kill(taskId, why));
   return length;
+}
+
+function killMajority(world: SimWorld, random: Random): string | null {
+  const voters = world.containers.livingOf(world.name).filter(({ taskId }) => world.etcd.runs(taskId));
+  if (voters.length < 3) return null;
+  const victims = voters
+    .map(({ taskId }) => ({ taskId, draw: random.int(0, 1_000_000) }))
+    .toSorted((a, b) => a.draw - b.draw)
+    .slice(0, quorum(voters.length));
+  for (const { taskId } of victims) world.kill(taskId);
+  return `SIGKILL to ${victims.map(({ taskId }) => taskId).join(', ')}: no quorum is left`;
 }
 
 export const extinctionFaults: readonly Fault[] = [
@@ -21,16 +33,52 @@ export const extinctionFaults: readonly Fault[] = [
   {
     name: 'kill-majority',
     help: 'most containers die at once, so etcd loses its quorum',
+    strike: killMajority,
+  },
+  {
+    name: 'kill-etcd',
+    help: 'the etcd process of one container dies',
     strike(world, random) {
-      const voters = world.containers.livingOf(world.name).filter(({ taskId }) => world.etcd.runs(taskId));
-      const majority = quorum(voters.length);
-      if (voters.length < 3) return null;
-      const victims = voters
-        .map(({ taskId }) => ({ taskId, draw: random.int(0, 1_000_000) }))
-        .toSorted((a, b) => a.draw - b.draw)
-        .slice(0, majority);
-      for (const { taskId } of victims) world.kill(taskId);
-      return `SIGKILL to ${victims.map(({ taskId }) => taskId).join(', ')}: no quorum is left`;
+      const members = world.containers.livingOf(world.name).filter(({ taskId }) => world.etcd.runs(taskId));
+      if (members.length === 0) return null;
+      const { taskId } = random.pick(members);
+      world.containers.killEtcd(taskId);
+      return `SIGKILL to etcd in ${taskId}`;
+    },
+  },
+  {
+    name: 'crash-survivor',
+    help: "most containers die, and a survivor's etcd process dies once or repeatedly",
+    strike(world, random) {
+      const did = killMajority(world, random);
+      if (did === null) return null;
+      const { taskId } = random.pick(world.containers.livingOf(world.name));
+      const times = random.pick([1, 1, 8]);
+      const crash = (): void => {
+        world.log('fault', `SIGKILL to etcd in ${taskId}`);
+        world.containers.killEtcd(taskId);
+      };
+      const firstMs = random.pick([0, random.int(1, 10_000)]);
+      for (let time = 0; time < times; time += 1) world.clock.setTimeout(crash, firstMs + time * 100);
+      return did;
+    },
+  },
+  {
+    name: 'interrupt-recovery',
+    help: 'most containers die, the recovery is slow, and the daemon dies meanwhile',
+    strike(world, random) {
+      const did = killMajority(world, random);
+      if (did === null) return null;
+      world.containers.slowRebuildMs = random.int(1_000, 30_000);
+      world.clock.setTimeout(
+        () => {
+          world.log('fault', 'SIGKILL to the daemon');
+          world.killDaemon();
+          world.restartDaemon();
+        },
+        random.int(1, 10_000),
+      );
+      return did;
     },
   },
   {

@@ -12,6 +12,16 @@ interface Regression {
 
 const regressions: readonly Regression[] = [
   {
+    what: 'a resize that arrives while the replacements of all containers bootstrap starts no second etcd cluster',
+    world: { seed: 801093, size: 5, agents: 3, gateways: 1, standbys: 0 },
+    strikes: [
+      { atMs: 20751, fault: 'slow-host', seed: 912780789 },
+      { atMs: 24534, fault: 'bad-rollout', seed: 679693713 },
+      { atMs: 27067, fault: 'kill-all', seed: 1345311889 },
+      { atMs: 31828, fault: 'scale', seed: 465757679 },
+    ],
+  },
+  {
     what: 'after the first election, one dead and one unreachable initial member do not cause the eviction of the others',
     world: { seed: 154, size: 7, agents: 4, gateways: 1, standbys: 0 },
     // This schedule also covers a second bug: an initial member whose etcd never started counted as joined, because etcd lists it.

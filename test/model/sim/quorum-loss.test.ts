@@ -131,9 +131,9 @@ test('recover works if the survivor is lost while a new cluster is being forced 
   const { etcd } = world;
   const rebuild = etcd.rebuild.bind(etcd);
   // The command takes effect, but its response is lost.
-  etcd.rebuild = (taskId, daemon) => {
+  etcd.rebuild = (taskId) => {
     cutOff(world, [survivor]);
-    return rebuild(taskId, daemon);
+    return rebuild(taskId);
   };
   for (const { taskId } of world.containers.living.slice(1)) world.kill(taskId);
   await recoverWithout(world, [survivor]);

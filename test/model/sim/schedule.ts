@@ -52,13 +52,21 @@ const meanIntervalMs = 4_500;
 const maxUsualFaults = 8;
 const maxBurstFaults = 30;
 /** A recovery fails only if several of these overlap, which a uniform draw from all faults almost never produces. */
-const quorumFaults = ['kill-majority', 'power-cut-hosts', 'power-cut-survivor', 'power-cut-host', 'partition-host'];
+const quorumFaults = [
+  'kill-majority',
+  'crash-survivor',
+  'interrupt-recovery',
+  'power-cut-hosts',
+  'power-cut-survivor',
+  'power-cut-host',
+  'partition-host',
+];
 
 export function drawSchedule({ seed, among, size, rounds = 2, strikes }: ScheduleOptions): Schedule {
   // The seed differs from the world's, or the first faults would correlate with the world's first delays.
   const random = new Random(seed ^ 0x5eed);
-  // These two faults start a daemon, which after a teardown would correctly create a new cluster.
-  const teardownFaults = among.filter((name) => name !== 'second-daemon' && name !== 'power-loss');
+  // These faults start a daemon, which after a teardown would correctly create a new cluster.
+  const teardownFaults = among.filter((name) => !['second-daemon', 'power-loss', 'interrupt-recovery'].includes(name));
   const favoured = among.filter((name) => quorumFaults.includes(name));
   return {
     seed,
