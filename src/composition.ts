@@ -14,7 +14,7 @@ import {
   defineRemoveMemberActor,
   type Pause,
 } from './actors/etcd.actors.ts';
-import { defineRebuildActor, defineRecoverActor } from './actors/etcd-recovery.actors.ts';
+import { defineRecoveryActors } from './actors/etcd-recovery.actors.ts';
 import { defineJobActors } from './actors/job.actors.ts';
 import { defineEvacuationActors, defineSendRosterActor, RosterVersions } from './actors/kernel.actors.ts';
 import { defineLeaseActions, defineLeaseActors } from './actors/lease.actors.ts';
@@ -49,7 +49,6 @@ import {
   defineSaveFrameworkIdActor,
   defineSaveCommandsActor,
 } from './actors/store.actors.ts';
-import { SurvivorChoice } from './actors/survivor-choice.ts';
 import { certificatesMachine } from './machines/containers/certificates.machine.ts';
 import { clusterMachine } from './machines/cluster/cluster.machine.ts';
 import { containerMachine } from './machines/containers/container.machine.ts';
@@ -63,6 +62,7 @@ import { loadMachine } from './machines/monitoring/load.machine.ts';
 import { membershipMachine } from './machines/etcd/membership.machine.ts';
 import { mesosSessionMachine, subscribePauseMs } from './machines/mesos/mesos-session.machine.ts';
 import { nodeWatchMachine } from './machines/containers/node-watch.machine.ts';
+import { recoveryMachine } from './machines/etcd/recovery.machine.ts';
 import { rolloutMachine } from './machines/changes/rollout.machine.ts';
 import { rosterMachine } from './machines/kernels/roster.machine.ts';
 import { snapshotsMachine } from './machines/etcd/snapshots.machine.ts';
@@ -103,7 +103,6 @@ export function composeCluster(ports: Ports, options: CompositionOptions) {
   const { store, scheduler, etcd, shell } = fencedPorts;
   const members = listedAfterChanges(etcd);
   const polled: Ports['etcd'] = { ...etcd, statuses: (nodes, timeoutMs, isEnough) => etcd.statuses(nodes, stretch(timeoutMs), isEnough) };
-  const survivor = new SurvivorChoice();
   const origin = new EtcdOrigin(onEtcdSeeded);
   const transferLeadership = defineTransferLeadershipActor(etcd, shell);
   const machine = clusterMachine.provide({
@@ -118,8 +117,7 @@ export function composeCluster(ports: Ports, options: CompositionOptions) {
       tearDown: defineTearDownActor(scheduler, store),
       saveCommands: defineSaveCommandsActor(store),
       certificates: certificatesMachine.provide({ actors: { renewCertificates: defineRenewCertificatesActor(shell, store) } }),
-      rebuildEtcd: defineRebuildActor(polled, shell, survivor),
-      recoverEtcd: defineRecoverActor(polled, shell, survivor),
+      recovery: recoveryMachine.provide({ actors: defineRecoveryActors({ etcd: polled, shell, store }) }),
       transferLeadership,
       container: containerMachine.provide({
         actors: {

@@ -20,13 +20,13 @@ is_etcd_healthy() {
   { printf 'GET /health HTTP/1.0\r\n\r\n' >&3 && read -rt 0.5 _ code _ <&3 && [ "$code" = 200 ]; } 3<>/dev/tcp/127.0.0.1/2378
 } 2>/dev/null
 
-# Needs no quorum. A stopped etcd is started, and must pass a later check. After a failed recovery it is left to the daemon, because another
-# failed start would end the container, which holds the only copy.
+# Needs no quorum. A stopped etcd is started, and must pass a later check. After a failed recovery or too many restarts, it is left to the
+# daemon's recovery.
 check_etcd() {
   [ -e /etc/regent/etcd.env ] || return 0
   is_etcd_healthy && return
   if [[ $(sv status etcd) != run:* ]]; then
-    [ -e $unfinished ] || flock -sn /run/regent/rebuilding sv up etcd
+    [ -e $unfinished ] || [ -e /run/regent/etcd-halted ] || flock -sn /run/regent/rebuilding sv up etcd
     fail 'etcd did not run'
   fi
   status=$(timeout 4 etcdctl --command-timeout=3s --write-out=json endpoint status 2>/dev/null) || fail 'etcd does not answer'

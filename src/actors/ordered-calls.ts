@@ -16,6 +16,8 @@ export function withOrderedWrites(store: ClusterStore): ClusterStore {
     deleteIntent: (taskId) => queues.add(`intent ${taskId}`, () => store.deleteIntent(taskId)),
     saveNames: (names) => queues.add('names', () => store.saveNames(names)),
     saveRollout: (rollout) => queues.add('rollout', () => store.saveRollout(rollout)),
+    saveSurvivor: (survivor) => queues.add('survivor', () => store.saveSurvivor(survivor)),
+    readSurvivor: () => queues.add('survivor', () => store.readSurvivor()),
     // A pause or a resize stops the rollout's actor, and its successor must see the last write.
     load: () => queues.add('rollout', () => Promise.resolve()).then(() => store.load()),
     // Wait for the writes in flight, which would otherwise recreate their records after the erase.

@@ -67,9 +67,11 @@ export const statusSchema = s.object<ClusterStatus>({
   waitingFor: messages('Why the cluster is not healthy'),
   quorumLoss: s.optional(
     s.object<QuorumLoss>({
-      survivor: s.nullable(s.string('Task id of the most up-to-date voter that responds')),
+      survivor: s.nullable(s.string('Task id of the member from which a recovery would force a new cluster')),
       revision: s.optional(s.string("The survivor's etcd revision")),
       hostsToKeepOff: messages('Hosts of the members that do not respond but may still run'),
+      possiblyAhead: s.optional(messages('Task ids of the members that may have writes which the survivor, or else the snapshot, lacks')),
+      isProvisional: s.optional(s.boolean('Present until all members have been polled')),
     }),
   ),
   distrusted: messages('Agents that are avoided, and why'),

@@ -2,6 +2,7 @@
 import type { ContainerSettings } from '../domain/changes/changes.ts';
 import { formatEventLogEntry } from '../domain/events/event-log.ts';
 import { nameHints } from '../domain/hint.ts';
+import { nameOfTask } from '../domain/containers/find-container.ts';
 import { adviceFor } from '../domain/etcd/quorum-advice.ts';
 import type { ClusterStatus, ContainerStatus } from '../domain/monitoring/status.ts';
 import { daysSince } from '../provision/image/age.ts';
@@ -21,7 +22,7 @@ export function statusText(report: StatusReport, verbose: boolean): string {
     ...report.problems.map(({ message, fix }) => (fix === undefined ? message : `${message}. ${fix}`)),
     // After a quorum loss, show only that: all other waits follow from it.
     ...(status.state.includes('membership.quorumLost') && !verbose
-      ? [nameHints(adviceFor(status.quorumLoss).message, status.name)]
+      ? [nameHints(adviceFor(status.quorumLoss, (taskId) => nameOfTask(status.containers, taskId)).message, status.name)]
       : status.waitingFor),
     ...warningsOf(status),
   ];

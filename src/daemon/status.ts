@@ -1,12 +1,11 @@
 /** Derives the status that the API reports from the statechart. */
 import { electionTimes } from '../domain/etcd/election-times.ts';
-import { quorumLossOf } from '../domain/etcd/quorum-advice.ts';
 import { starvationMessage } from '../domain/etcd/starvation.ts';
 import type { ClusterStatus } from '../domain/monitoring/status.ts';
-import { statusesOf } from '../inspector/cluster-facts.ts';
 import { waitsOf } from '../inspector/waits.ts';
 import { version } from '../util/installation.ts';
 import { managementOf } from '../machines/cluster/disk-guard.ts';
+import { shownQuorumLoss } from '../machines/cluster/quorum-loss.ts';
 import { kernelWaitMs } from '../machines/cluster/maintenance.actions.ts';
 import { awaitedMibOf } from '../machines/kernels/evacuation.machine.ts';
 import type { DaemonContext } from './context.ts';
@@ -21,6 +20,7 @@ export function statusOf(daemon: DaemonContext): ClusterStatus {
   const evacuation = snapshot.children.evacuation?.getSnapshot();
   const isSaving = evacuation?.hasTag('saving') === true;
   const missingMib = evacuation === undefined ? null : awaitedMibOf(evacuation.context);
+  const quorumLoss = shownQuorumLoss(snapshot);
   return {
     name: facts.name,
     size: facts.size,
@@ -43,7 +43,7 @@ export function statusOf(daemon: DaemonContext): ClusterStatus {
     exposure: facts.exposure,
     decisions: daemon.recentEvents(),
     waitingFor: facts.whole ? [] : [...facts.waitingFor, ...waitsOf(snapshot, nameOf)],
-    ...(snapshot.hasTag('quorumLost') && { quorumLoss: quorumLossOf(snapshot.context.reports, statusesOf(snapshot)) }),
+    ...(quorumLoss !== undefined && { quorumLoss }),
     distrusted: Object.values(facts.agents).flatMap(({ distrusted }) => distrusted ?? []),
     drained: snapshot.context.commands.drained,
     ...(removal !== null &&

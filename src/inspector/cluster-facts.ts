@@ -205,7 +205,7 @@ function lagOf(status: MemberStatus | undefined, leading: MemberStatus | undefin
 }
 
 /** The members' responses to the latest poll. */
-export function statusesOf({ children }: Pick<ClusterSnapshot, 'children'>): readonly MemberStatus[] {
+function statusesOf({ children }: Pick<ClusterSnapshot, 'children'>): readonly MemberStatus[] {
   return children.leaderWatch?.getSnapshot().context.statuses ?? [];
 }
 

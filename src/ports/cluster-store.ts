@@ -4,6 +4,7 @@ import type { StoredCommands } from '../domain/changes/operator-commands.ts';
 import type { ContainerSpec } from '../domain/containers/container-spec.ts';
 import type { Rollout } from '../domain/changes/rollout.ts';
 import type { DaemonLock } from './daemon-lock.ts';
+import type { ChosenSurvivor } from '../domain/etcd/recovery-plan.ts';
 
 /** A launch, recorded before it is sent to Mesos, so that a later daemon can reconcile the task instead of launching it again. */
 export interface LaunchIntent {
@@ -62,6 +63,9 @@ export interface ClusterStore {
   saveNames(names: NameTable): Promise<void>;
   saveCommands(commands: StoredCommands): Promise<void>;
   saveRollout(rollout: Rollout): Promise<void>;
+  saveSurvivor(survivor: ChosenSurvivor): Promise<void>;
+  /** The survivor that the latest recovery of etcd chose; `null` if there was none. */
+  readSurvivor(): Promise<ChosenSurvivor | null>;
   /** Reads the route. For the active daemon the result is final: none of its earlier, timed-out writes can still take effect. */
   readRoute(): Promise<JupyterRoute>;
   /**
@@ -79,8 +83,8 @@ export interface ClusterStore {
   /** Overwrites a secret. Like every write, it succeeds only for the active daemon. */
   replaceSecret(name: string, secret: string): Promise<void>;
   /**
-   * Closes the route, and deletes the launch intents, framework id, hostnames, operator commands and rollout. Secrets are kept. Used by
-   * `down`.
+   * Closes the route, and deletes the launch intents, framework id, hostnames, operator commands, rollout and survivor. Secrets are kept.
+   * Used by `down`.
    */
   erase(): Promise<void>;
   close(): Promise<void>;

@@ -2,6 +2,7 @@ import type { EtcdLimits } from '../domain/etcd/etcd-limits.ts';
 import type { VersionedRoster } from '../domain/jupyter/kernel-lease.ts';
 import type { Kernel, SaveDeadline, SavedKernels } from '../domain/jupyter/kernels.ts';
 import type { EtcdUsage } from '../domain/etcd/quorum-recovery.ts';
+import type { LocalState } from '../domain/etcd/recovery-plan.ts';
 import type { EtcdSeed, Snapshot } from '../domain/etcd/snapshots.ts';
 import type { JupyterFailure, JupyterProbeResult } from '../domain/mesos/observations.ts';
 
@@ -86,8 +87,8 @@ export interface NodeShell {
    * A repeated call changes nothing while that cluster has a quorum.
    */
   rebuildEtcd(node: Node, signal: AbortSignal): Promise<string>;
-  /** Whether a call of `rebuildEtcd` has stopped the container's etcd, and could not start it again. */
-  hasFailedRebuild(node: Node, signal: AbortSignal): Promise<boolean>;
+  /** Whether a call of `rebuildEtcd` is running or has left etcd stopped, or else whether the member has data. etcd need not run. */
+  probeEtcd(node: Node, signal: AbortSignal): Promise<LocalState>;
   /** Lists the etcd snapshots in the share, newest first. */
   listSnapshots(node: Node, signal: AbortSignal): Promise<readonly Snapshot[]>;
   /**
@@ -146,7 +147,7 @@ export interface NodeShell {
 /** The methods that a daemon may call without its lease. All others are fenced. */
 export const unfencedShellMethods = [
   'readEtcdUsage',
-  'hasFailedRebuild',
+  'probeEtcd',
   'listSnapshots',
   'listKernels',
   'probeJupyter',

@@ -7,7 +7,7 @@ import { Agent, request } from 'undici';
 import { RegentError, errorMessageOf } from '../../domain/errors.ts';
 import type { Leader, MemberStatus } from '../../domain/etcd/leadership.ts';
 import { etcdNameOf, peerUrlOf } from '../../domain/etcd/membership.ts';
-import type { PeerView } from '../../domain/etcd/survivors.ts';
+import type { PeerView } from '../../domain/etcd/recovery-plan.ts';
 import type { EtcdEndpoint } from '../../ports/etcd-cluster.ts';
 import type { TlsAccess } from '../tls/authority.ts';
 
@@ -39,10 +39,10 @@ export async function peerView(access: TlsAccess, member: EtcdEndpoint, timeoutM
   const agent = agentFor(access, member);
   const own = peerUrlOf(member.address);
   try {
-    const { body } = await request(`${own}/members`, { dispatcher: agent, signal: AbortSignal.timeout(timeoutMs) });
+    const { body, headers } = await request(`${own}/members`, { dispatcher: agent, signal: AbortSignal.timeout(timeoutMs) });
     const members = (await body.json()) as readonly PeerMember[];
     return {
-      taskId: member.taskId,
+      clusterId: BigInt(`0x${String(headers['x-etcd-cluster-id'])}`).toString(),
       hasJoined: members.some(({ peerURLs, clientURLs = [] }) => peerURLs.includes(own) && clientURLs.length > 0),
       members: members.map(({ name = '', peerURLs, isLearner = false }) => ({ id: '', name, peerUrls: peerURLs, isLearner })),
     };

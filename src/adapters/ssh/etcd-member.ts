@@ -8,7 +8,7 @@ import { script } from './scripts.ts';
 
 type EtcdCommands = Pick<
   NodeShell,
-  'startEtcd' | 'rebuildEtcd' | 'hasFailedRebuild' | 'readEtcdUsage' | 'listSnapshots' | 'saveSnapshot' | 'restoreSnapshot'
+  'startEtcd' | 'rebuildEtcd' | 'probeEtcd' | 'readEtcdUsage' | 'listSnapshots' | 'saveSnapshot' | 'restoreSnapshot'
 >;
 
 /** These paths also appear in the image's `etcdctl` wrapper and in etcd/client.py. */
@@ -19,10 +19,8 @@ export const etcdFiles = {
   password: '/etc/regent/etcd_password',
 } as const;
 
-/** Written by force-new-cluster.sh. */
-const unfinishedRebuild = '/run/regent/rebuild-unfinished';
 /** No longer than a recovery polls a silent member anyway, so that a lost host does not delay it. */
-const rebuildProbeMs = 4_000;
+const probeMs = 4_000;
 const snapshotsKept = 12;
 const python = 'python3 -ISEB /usr/lib/regent/python';
 const mib = 1024 ** 2;
@@ -48,11 +46,10 @@ export function etcdMemberCommands(pool: ConnectionPool, snapshotKey: string): E
       return (await pool.run(node, 'forcing a new etcd cluster', script('force-new-cluster'), signal)).trim();
     },
 
-    async hasFailedRebuild(node, signal) {
-      const command = `[ ! -e ${unfinishedRebuild} ] || sv status etcd`;
-      const deadline = AbortSignal.any([signal, AbortSignal.timeout(rebuildProbeMs)]);
-      const status = await pool.run(node, 'checking on the recovery of etcd', command, deadline);
-      return status.startsWith('down:');
+    async probeEtcd(node, signal) {
+      const deadline = AbortSignal.any([signal, AbortSignal.timeout(probeMs)]);
+      const state = (await pool.run(node, "checking on etcd's data", script('probe-etcd'), deadline)).trim();
+      return state === 'recovering' || state === 'failed' || state === 'absent' ? state : 'present';
     },
 
     async readEtcdUsage(node, signal) {

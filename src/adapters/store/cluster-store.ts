@@ -13,7 +13,7 @@ import { listState } from './list-state.ts';
 import { createRouteStore } from './route-store.ts';
 import { createSecretStore } from './secret-store.ts';
 import { createTamperCheck } from './tamper-check.ts';
-import { isCorrupt, parseFrameworkId, parseIntent, parseNames, parseCommands, parseRollout, readValue } from './values.ts';
+import { isCorrupt, parseFrameworkId, parseIntent, parseNames, parseCommands, parseRollout, parseSurvivor, readValue } from './values.ts';
 
 export function createClusterStore(options: ClusterStoreOptions): ClusterStore & IncidentStore {
   const connection = connect(options);
@@ -91,6 +91,8 @@ export function createClusterStore(options: ClusterStoreOptions): ClusterStore &
     saveNames: (names) => put(key.names, names),
     saveCommands: (commands) => put(key.commands, commands),
     saveRollout: (rollout) => put(key.rollout, rollout),
+    saveSurvivor: (survivor) => put(key.survivor, survivor),
+    readSurvivor: () => etcd.get(key.survivor).then((entry) => entry && readValue(entry, parseSurvivor), unreachable),
 
     async erase() {
       for (;;) {
@@ -106,6 +108,7 @@ export function createClusterStore(options: ClusterStoreOptions): ClusterStore &
           { delete: key.names },
           { delete: key.commands },
           { delete: key.rollout },
+          { delete: key.survivor },
         ];
         mirror.forgetDeleted(operations);
         const done = await etcd

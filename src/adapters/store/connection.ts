@@ -22,7 +22,10 @@ export interface StoreConnection extends Required<ClusterStoreOptions> {
   readonly etcd: EtcdJsonClient;
   readonly prefix: string;
   readonly key: Readonly<
-    Record<'format' | 'daemon' | 'frameworkId' | 'names' | 'route' | 'commands' | 'rollout' | 'intents' | 'gateways' | 'secrets', string>
+    Record<
+      'format' | 'daemon' | 'frameworkId' | 'names' | 'route' | 'commands' | 'rollout' | 'survivor' | 'intents' | 'gateways' | 'secrets',
+      string
+    >
   >;
   readonly mirror: Mirror;
   /** Rethrows an error of the client as a `RegentError`. */
@@ -42,6 +45,7 @@ export function connect(options: ClusterStoreOptions): StoreConnection {
     route: storedRouteKey(clusterName),
     commands: `${prefix}orders`,
     rollout: `${prefix}rollout`,
+    survivor: `${prefix}survivor`,
     intents: `${prefix}intents/`,
     gateways: `${prefix}gateway/`,
     secrets: `${prefix}secrets/`,

@@ -8,6 +8,7 @@ import { isKernelPlacement, isKernelWaitMs } from '../../domain/jupyter/kernels.
 import type { NameTable } from '../../domain/containers/naming.ts';
 import { isSize, type StoredCommands } from '../../domain/changes/operator-commands.ts';
 import { rolloutPhases, type Rollout } from '../../domain/changes/rollout.ts';
+import type { ChosenSurvivor } from '../../domain/etcd/recovery-plan.ts';
 import type { LaunchIntent } from '../../ports/cluster-store.ts';
 import { isRecord } from '../../util/json.ts';
 
@@ -110,6 +111,11 @@ export const parseRollout: Parser<Rollout> = (value) =>
     ? (value as unknown as Rollout)
     : undefined;
 
+export const parseSurvivor: Parser<ChosenSurvivor> = (value) =>
+  isRecord(value) && isName(value['taskId']) && (value['clusterId'] === null || isName(value['clusterId']))
+    ? (value as unknown as ChosenSurvivor)
+    : undefined;
+
 export const parseStoredRoute: Parser<JupyterRoute> = (value) => parseRoute(JSON.stringify(value)) ?? undefined;
 
 /** The parser for a key; `null` for the lock, secrets, gateway reports and other keys that are not validated here. */
@@ -120,6 +126,7 @@ function parserOf(key: string): Parser<unknown> | null {
   if (name === storedRouteName) return parseStoredRoute;
   if (name === 'orders') return parseCommands;
   if (name === 'rollout') return parseRollout;
+  if (name === 'survivor') return parseSurvivor;
   return name.startsWith('intents/') ? parseIntent : null;
 }
 
@@ -136,6 +143,7 @@ function effectOfDeleting(key: string): string {
   if (name === storedRouteName) return 'the route is then closed and reopened';
   if (name === 'orders') return 'this clears all drains and the pause';
   if (name === 'rollout') return "new containers then follow the daemon's settings";
+  if (name === 'survivor') return 'a recovery of etcd then chooses its survivor again';
   if (name.startsWith('intents/')) return 'its container is then replaced';
   return 'a new framework is then registered, if no task of the cluster still runs';
 }

@@ -1,6 +1,6 @@
 import { UsageError } from '../../domain/errors.ts';
 import { describeAge } from '../../domain/events/snapshot.ts';
-import { findContainer } from '../../domain/containers/find-container.ts';
+import { findContainer, nameOfTask } from '../../domain/containers/find-container.ts';
 import { findSnapshot, type Snapshot } from '../../domain/etcd/snapshots.ts';
 import type { ClusterStatus } from '../../domain/monitoring/status.ts';
 import type { Options } from '../../config/options.ts';
@@ -18,7 +18,10 @@ export async function recover(options: RecoverOptions, output: Output): Promise<
   const cluster = await findCluster(options);
   const { name, api } = cluster;
   cluster.requireOperatorApi();
-  const status = await api.until((now) => wanted === undefined || isListCurrent(now), countdown);
+  const status = await api.until(
+    (now) => now.quorumLoss?.isProvisional !== true && (wanted === undefined || isListCurrent(now)),
+    countdown,
+  );
   const isLost = status.state.includes('membership.quorumLost');
   const snapshot = wanted === undefined ? null : chooseSnapshot(wanted, status.snapshots);
   if (!isLost && snapshot === null) throw nothingToRecover(status);
@@ -56,10 +59,15 @@ function describeRecovery({ quorumLoss, containers, snapshots: [newest] }: Clust
   const source = survivor === undefined ? 'the most up-to-date survivor' : `${survivor.name ?? taskId} on ${survivor.agent}`;
   const revision = quorumLoss?.revision !== undefined && taskId === quorumLoss.survivor ? `, at revision ${quorumLoss.revision}` : '';
   const hosts = quorumLoss?.hostsToKeepOff.join(' and ') ?? 'the hosts of the other members';
+  const ahead = [quorumLoss?.survivor ?? [], quorumLoss?.possiblyAhead ?? []].flat().filter((other) => other !== taskId);
+  const names = ahead.map((other) => nameOfTask(containers, other)).join(' and ');
   return [
     taskId === null
       ? 'No voter responds. This starts etcd from the newest snapshot, provided that the agents of the missing members are marked gone.'
       : `This forces a new etcd cluster from ${source}${revision}. Writes that it has not received are lost.`,
+    ...(names === ''
+      ? []
+      : [`${names} may have later writes, and will be replaced. To keep a voter that is running, name it with --from.`]),
     newest === undefined
       ? 'The daemon knows of no snapshot.'
       : `The newest snapshot has revision ${newest.revision} and is ${describeAge((Date.now() - Date.parse(newest.takenAt)) / 1_000)} old.`,

@@ -23,3 +23,8 @@ export function findRunningContainer(wanted: string, containers: readonly NamedC
   if (address === null) throw new UsageError(`the container ${wanted} is not running`, { next: 'Run `./regent status`.' });
   return { taskId, address };
 }
+
+/** A container's hostname, or its task id if it has none. */
+export function nameOfTask(containers: readonly ContainerStatus[], taskId: string): string {
+  return containers.find((container) => container.taskId === taskId)?.name ?? taskId;
+}

@@ -43,19 +43,6 @@ export type MembershipStep =
   | { readonly kind: 'wait'; readonly why: string }
   | { readonly kind: 'none' };
 
-/** The outcome of an attempt to force a new etcd cluster. `forced`: it was forced from the member of `taskId`. */
-export type RecoveryResult =
-  | { readonly kind: 'forced'; readonly taskId: string; readonly revision: string }
-  /** Nothing was forced, because a majority exists or may exist. */
-  | { readonly kind: 'unchanged'; readonly why: string }
-  /** The majority is dead, and an operator must accept the possible loss. */
-  | { readonly kind: 'unconfirmed'; readonly why: string }
-  /** No voter is left to force a cluster from. `taskIds` are learners, and members that have never had a leader. */
-  | { readonly kind: 'voteless'; readonly taskIds: readonly string[] };
-
-/** The outcome of a recovery that an operator has confirmed, which is never deferred. */
-export type ConfirmedRecovery = Extract<RecoveryResult, { readonly kind: 'forced' | 'voteless' }>;
-
 /**
  * Returns the initial member list of an etcd cluster that has lost some initial members while others may survive. They may have elected a
  * leader while no daemon was watching, in which case the survivors hold client writes.

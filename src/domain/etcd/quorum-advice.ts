@@ -1,15 +1,12 @@
 /** What an operator must do after a quorum loss. `status` prints this advice, and the simulated operator follows it. */
-import { possibleMembers, type ContainerReports } from '../containers/container-reports.ts';
-import { mostAdvanced, type MemberStatus } from './leadership.ts';
+import type { MemberStatus } from './leadership.ts';
+import { planRecovery, type RecoveryPlan, type RecoverySurvey, type Situation } from './recovery-plan.ts';
 
-/** What is left of etcd after a quorum loss. */
-export interface QuorumLoss {
-  /** The task id of the most up-to-date voter that responds; `null` if none does. */
-  readonly survivor: string | null;
-  /** The survivor's etcd revision. */
-  readonly revision?: string;
-  /** The hosts of the members that do not respond but may still run. The survivor's host is not among them. */
-  readonly hostsToKeepOff: readonly string[];
+/** The part of the recovery plan that the status shows. A daemon of an earlier release reports no `possiblyAhead`. */
+export interface QuorumLoss extends Pick<RecoveryPlan, 'survivor' | 'revision' | 'hostsToKeepOff'> {
+  readonly possiblyAhead?: readonly string[];
+  /** Set until the members have been surveyed. A member that serves no client is not known before that. */
+  readonly isProvisional?: boolean;
 }
 
 export interface Advice {
@@ -18,41 +15,34 @@ export interface Advice {
   readonly message: string;
 }
 
-/**
- * Describes a quorum loss: the most up-to-date survivor, and the hosts that must stay off.
- * @param statuses the members' responses to the latest poll
- */
-export function quorumLossOf(reports: ContainerReports, statuses: readonly MemberStatus[]): QuorumLoss {
-  const members = possibleMembers(reports);
-  const best = mostAdvanced(statuses.filter(({ taskId }) => members.some((member) => member.taskId === taskId)));
-  const missing = members.filter((member) => !statuses.some(({ taskId }) => taskId === member.taskId));
-  const hosts = new Set(missing.flatMap(({ hostname }) => hostname ?? []));
-  hosts.delete(members.find(({ taskId }) => taskId === best?.taskId)?.hostname ?? '');
-  return {
-    survivor: best?.taskId ?? null,
-    ...(best?.revision !== undefined && { revision: best.revision }),
-    hostsToKeepOff: [...hosts].toSorted(),
-  };
+/** @param statuses the members' responses to the latest poll for a leader, which stand in for the first survey */
+export function quorumLossOf(situation: Situation, survey: RecoverySurvey | null, statuses: readonly MemberStatus[]): QuorumLoss {
+  const sightings = statuses.map((status) => ({ taskId: status.taskId, status }));
+  const { step: _, ...loss } = planRecovery(situation, survey ?? { hasQuorum: false, sightings, chosen: null });
+  return survey === null ? { ...loss, ...(loss.survivor === null && { hostsToKeepOff: [] }), isProvisional: true } : loss;
 }
 
 /**
  * Returns the operator's steps after a quorum loss.
  * @param loss `undefined` for a daemon of an earlier release, which does not report it
  */
-export function adviceFor(loss: QuorumLoss | undefined): Advice {
-  const hosts = loss?.hostsToKeepOff ?? [];
-  const hasNoSurvivor = loss?.survivor === null;
-  const markGone = hasNoSurvivor ? hosts : [];
+export function adviceFor(loss: QuorumLoss | undefined, nameOf = (taskId: string): string => taskId): Advice {
+  if (loss?.isProvisional === true)
+    return { markGone: [], message: 'etcd has lost its quorum. Regent is polling the members; `./regent recover` shows what is left.' };
+  const { survivor, hostsToKeepOff: hosts = [], possiblyAhead = [] } = loss ?? {};
+  const markGone = survivor === null ? hosts : [];
   const steps = [
     ...(hosts.length === 0 ? [] : [`keep ${hosts.join(' and ')} off`]),
     ...(markGone.length === 0 ? [] : ['mark their agents gone in Mesos']),
     'run `./regent recover`',
   ];
-  const lost = hasNoSurvivor ? 'since the newest snapshot' : 'that the survivors had not received';
+  const holder = survivor == null ? 'the survivors' : `the survivor ${nameOf(survivor)}`;
+  const lost = survivor === null ? 'since the newest snapshot' : `that ${holder} had not received`;
+  const ahead = possiblyAhead.length === 0 ? '' : ` ${possiblyAhead.map(nameOf).join(' and ')} may have such writes.`;
   return {
     markGone,
     message:
       `etcd has lost its quorum. If the missing containers cannot come back, ${steps.join(', then ')}: ` +
-      `etcd writes ${lost} are lost, and files are kept.`,
+      `etcd writes ${lost} are lost, and files are kept.${ahead}`,
   };
 }

@@ -38,6 +38,12 @@ export const etcdEvents = {
     { reason: 'string' },
     (f) => `most etcd members have died, and recovery needs confirmation: ${f.reason}. Run \`./regent recover\``,
   ),
+  'quorum.discarding_members': defineEvent(
+    'warning',
+    { survivor: 'string?', members: 'strings' },
+    (f) =>
+      `recovering etcd from ${f.survivor ?? 'the newest snapshot'}, which may lack writes that these members have: ${f.members.join(', ')}`,
+  ),
   'quorum.force_deferred': defineFailure('warning', 'not forcing a new etcd cluster'),
   'quorum.force_failed': defineFailure('error', 'cannot force a new etcd cluster, retrying'),
   'quorum.forced': defineEvent(

@@ -12,9 +12,11 @@ import {
   desiredNames,
   isFailingOver,
   isFormed,
+  isForming,
   nodesToAudit,
   nodesToPublish,
   votersOf,
+  wantedSize,
   type ClusterContext,
   type On,
 } from './context.ts';
@@ -63,12 +65,11 @@ export const chart = cluster.extend({
     // Mesos has reported every member of a formed cluster dead, so bootstrapping a new one cannot discard live data.
     areAllMembersDead: ({ context }) => isFormed(context) && isEveryMemberDead(context.reports, context.size),
     areAllInitialMembersDead: ({ context }) => !isFormed(context) && isEveryMemberDead(context.reports, context.size),
-    canProbeSurvivors: ({ context }) =>
-      context.onQuorumLoss !== 'ask' && isFormed(context) && Object.keys(context.reports).length === context.size,
     mayHaveMajority: ({ context }) => !hasDeadMajority(context),
     isRecovered: ({ context }) => context.leader !== null && !hasDeadMajority(context),
     mustForceNewCluster: ({ context }) => context.onQuorumLoss !== 'ask' && hasDeadMajority(context),
-    isForming: ({ context }) => Object.keys(context.published).length === 0,
+    isForming: ({ context }) => isForming(context),
+    canGrow: ({ context }) => wantedSize(context) > context.size && !isForming(context) && context.leader !== null,
     shouldRebalance: ({ context }) => shouldRebalance(context),
     hasBetterOffer: ({ context }, { offers }: On<'offers.received'>) => rebalanceMove(context, offers) !== null,
     isRemovalDue: ({ context }) => isRemovalDue(context),

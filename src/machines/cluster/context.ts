@@ -13,12 +13,13 @@ import type { Roster } from '../../domain/jupyter/kernel-lease.ts';
 import type { KernelPlacement, PlannedCause } from '../../domain/jupyter/kernels.ts';
 import type { LaunchFailuresByAgent } from '../../domain/mesos/launch-failures.ts';
 import type { Leader } from '../../domain/etcd/leadership.ts';
-import { initialMembersAfterLoss, type ListedMember } from '../../domain/etcd/membership.ts';
+import { initialMembersAfterLoss, membersOf, type ListedMember } from '../../domain/etcd/membership.ts';
 import { emptyNames, holderOf, nextNames, resizeNames, type NameTable } from '../../domain/containers/naming.ts';
 import type { ReachableNode } from '../../domain/mesos/observations.ts';
-import { defaultCommands, type OperatorCommand, type StoredCommands } from '../../domain/changes/operator-commands.ts';
+import { defaultCommands, sizes, type OperatorCommand, type StoredCommands } from '../../domain/changes/operator-commands.ts';
 import type { InverseOffer, Need, PlacementOffer } from '../../domain/mesos/placement.ts';
 import type { OnQuorumLoss } from '../../domain/etcd/quorum-recovery.ts';
+import type { RecoverySurvey, Situation } from '../../domain/etcd/recovery-plan.ts';
 import type { ContainerSpec } from '../../domain/containers/container-spec.ts';
 import { launchSpec, type Rollout, type RolloutView } from '../../domain/changes/rollout.ts';
 import type { Snapshot } from '../../domain/etcd/snapshots.ts';
@@ -80,6 +81,8 @@ export interface ClusterContext {
   healthy: readonly string[];
   /** The most recent etcd member list. */
   listed: readonly ListedMember[];
+  /** The latest survey of the members while the quorum is lost. */
+  survey: RecoverySurvey | null;
   /** The hosts table that each container is known to have, by task id. */
   published: Readonly<Record<string, string>>;
   /** The errors of the containers that failed to write the last published hosts table. */
@@ -197,6 +200,7 @@ export function initialContext(input: ClusterInput): ClusterContext {
     leader: null,
     healthy: [],
     listed: [],
+    survey: null,
     published: {},
     publishErrors: [],
     markedGone: [],
@@ -237,9 +241,15 @@ export function contextFromStore(before: ClusterContext, stored: StoredCluster):
   };
 }
 
-/** The number of slots to manage. During a scale-down, it includes the surplus slots whose containers are still stored. */
-function slotCount(before: number, { commands, intents }: StoredCluster): number {
-  return commands.size === null ? before : Math.max(commands.size, ...intents.map(({ slot }) => slot + 1));
+/**
+ * The number of slots to manage. During a scale-down, it includes the surplus slots whose containers are still stored. A bootstrap that has
+ * begun keeps its size, because more slots would be bootstrapped as a second cluster.
+ */
+function slotCount(before: number, { commands, intents, names }: StoredCluster): number {
+  if (commands.size === null) return before;
+  const begun = names.some((holder) => holder !== null) ? [] : intents.flatMap(({ initialCluster }) => initialCluster ?? []);
+  const limit = begun.length === 0 ? commands.size : Math.max(sizes.least, ...begun.map((initial) => membersOf(initial).length));
+  return Math.max(Math.min(commands.size, limit), ...intents.map(({ slot }) => slot + 1));
 }
 
 /** The target number of containers. It differs from `size` while the cluster is being scaled. */
@@ -312,6 +322,21 @@ export function sizeOf({ names }: StoredCluster): number {
 /** Whether the etcd cluster has been bootstrapped. Either a member list or a hostname proves it: hostnames need an elected leader. */
 export function isFormed({ names, listed }: ClusterContext): boolean {
   return listed.length > 0 || names.some((holder) => holder !== null);
+}
+
+/** Whether no container is known to have a hosts table yet, so that a bootstrap may be in progress. */
+export function isForming({ published }: ClusterContext): boolean {
+  return Object.keys(published).length === 0;
+}
+
+/** What a recovery plan needs besides a survey. No policy applies until etcd has formed and every slot has reported. */
+export function situationOf(context: ClusterContext): Situation {
+  const { reports, markedGone, listed, size, onQuorumLoss } = context;
+  return {
+    members: possibleMembers(reports).map(({ taskId, hostname }) => ({ taskId, hostname, isMarkedGone: markedGone.includes(taskId) })),
+    listed,
+    policy: isFormed(context) && Object.keys(reports).length === size ? onQuorumLoss : 'ask',
+  };
 }
 
 /**

@@ -1,6 +1,7 @@
 /** Actions for the cluster etcd: starting members, triggering an election, and snapshots. */
 import { etcdEndpoints } from '../../domain/containers/container-reports.ts';
 import { createEvent } from '../../domain/events/catalog.ts';
+import type { RecoveryOutput } from '../etcd/recovery.machine.ts';
 import { reported } from '../shared/report.ts';
 import { containerOf, votersOf, type On } from './context.ts';
 import { assignWith, cluster, enqueueWith } from './setup.ts';
@@ -19,6 +20,24 @@ export const etcdActions = {
   forgetLeader: cluster.assign({ leader: null }),
 
   raiseQuorumLost: cluster.raise({ type: 'quorum.lost' }),
+
+  noteSurvey: assignWith(({ context }, { survey }: RecoveryOutput) => ({ survey: survey ?? context.survey })),
+
+  forgetSurvey: cluster.assign({ survey: null }),
+
+  /** Reports why the plan allowed no recovery. */
+  reportDeferral: enqueueWith(({ enqueue }, { step }: RecoveryOutput) => {
+    const codes = { wait: 'quorum.force_deferred', confirm: 'quorum.confirmation_needed', refuse: 'quorum.recovery_failed' } as const;
+    if (step !== null && 'why' in step) enqueue.emit(reported(createEvent(codes[step.kind], { reason: step.why })));
+  }),
+
+  /** Kills the learners and the members without a first leader that outlive all others. They block a new bootstrap. */
+  killStrandedMembers: enqueueWith(({ context, enqueue }, { step }: RecoveryOutput) => {
+    for (const target of (step?.kind === 'discard' ? step.taskIds : []).flatMap((taskId) => containerOf(context, taskId) ?? [])) {
+      enqueue.sendTo(target, { type: 'condemn', why: 'it is a learner or never had a leader, and the other members have died' });
+      enqueue.sendTo(target, { type: 'kill.granted' });
+    }
+  }),
 
   noteSnapshots: assignWith((_, event: On<'snapshots.kept'>) => ({ snapshots: event.kept })),
 

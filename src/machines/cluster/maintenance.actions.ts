@@ -146,6 +146,7 @@ export function canShrink({ reports, size, commands }: ClusterContext): boolean 
 
 /** Whether to rebalance: containers share an agent, the cluster is healthy, and no other planned change is pending. */
 export function shouldRebalance(context: ClusterContext): boolean {
+  if (wantedSize(context) > context.size) return false;
   return !isActive(context.rollout) && hasSharedAgent(context.reports) && isClusterHealthy(context) && leavingStep(context).kind === 'none';
 }
 

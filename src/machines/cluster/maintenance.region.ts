@@ -7,7 +7,7 @@ import { required, withEvent } from '../shared/params.ts';
 import { reportError, reportTimeout, reportWriteError } from '../shared/report.ts';
 import { advice, stable, waiting } from '../shared/labels.ts';
 import { chart, exitOnFailure } from './chart.ts';
-import { memberNode, wantedSize } from './context.ts';
+import { memberNode } from './context.ts';
 import { kernelWaitMs, leavingStep, ineligibleLeaders } from './maintenance.actions.ts';
 import { nonCandidates } from './switchover.ts';
 
@@ -93,7 +93,7 @@ export const maintenance = chart.createStateConfig({
         id: 'saveCommands',
         src: 'saveCommands',
         input: ({ context }) => ({ commands: context.commands }),
-        onDone: [{ guard: ({ context }) => wantedSize(context) > context.size, target: '#cluster.loading' }, { target: 'idle' }],
+        onDone: 'idle',
         onError: { target: 'retryingSave', actions: reportWriteError('command') },
       },
       after: { storeMs: 'retryingSave' },
@@ -101,6 +101,8 @@ export const maintenance = chart.createStateConfig({
     retryingSave: { ...retryState('savingCommand', saveLabel), tags: 'savingCommand' },
     idle: {
       always: [
+        // A scale-up restarts every child actor, so it waits for the end of a bootstrap or a recovery.
+        { guard: 'canGrow', target: '#cluster.loading' },
         {
           guard: ({ context }) => leavingStep(context).kind === 'transferLeadership',
           target: 'transferringLeadership',

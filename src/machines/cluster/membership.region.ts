@@ -1,21 +1,21 @@
 /** The health of etcd's membership, and recovery from a lost quorum. */
-import { assertEvent } from 'xstate';
 import { etcdEndpoints, possibleMembers } from '../../domain/containers/container-reports.ts';
 import { createEvent } from '../../domain/events/catalog.ts';
-import { type RecoveryResult } from '../../domain/etcd/membership.ts';
+import type { RecoveryStep } from '../../domain/etcd/recovery-plan.ts';
 import { emptyNames } from '../../domain/containers/naming.ts';
 import { retryState } from '../shared/delays.ts';
 import { withEvent } from '../shared/params.ts';
-import { reportError, reportTimeout, reportWriteError, reportWriteTimeout } from '../shared/report.ts';
+import { reportWriteError, reportWriteTimeout } from '../shared/report.ts';
 import { advice, stable, waiting } from '../shared/labels.ts';
-import { chart } from './chart.ts';
-import { votersOf, type ClusterContext } from './context.ts';
-import { type Survivors } from './setup.ts';
+import { chart, exitOnFailure } from './chart.ts';
+import { situationOf, votersOf, type ClusterContext, type ClusterEvent } from './context.ts';
+import type { RecoveryInput, RecoveryOutput } from '../etcd/recovery.machine.ts';
 
 const rebuildingLabel = waiting('a new etcd cluster to be forced from a survivor', advice.etcd);
 
 /** The target is absolute, because several states share this transition. */
 const recreateEtcd = { guard: 'areAllMembersDead', target: '#cluster.managing.membership.recreatingEtcd' } as const;
+const probeSurvivors = '#cluster.managing.membership.quorumLost.probingSurvivors';
 const rebuild = { guard: 'mustForceNewCluster', target: 'forcingNewCluster' } as const;
 const reportAllMembersLost = { type: 'report', params: createEvent('etcd.all_members_lost', {}) } as const;
 const reportComplete = {
@@ -23,17 +23,34 @@ const reportComplete = {
   params: ({ context }: { context: ClusterContext }) => createEvent('etcd.complete', { size: votersOf(context) }),
 } as const;
 
-const hasNoSurvivor = ({ event }: { event: { output: RecoveryResult } }): boolean => event.output.kind === 'voteless';
-const killStrandedMembers = {
-  type: 'killStrandedMembers',
-  params: ({ event }: { event: { output: RecoveryResult } }) => event.output,
+type Ended = { event: { output: RecoveryOutput } };
+const isStep =
+  (kind: RecoveryStep['kind']) =>
+  ({ event }: Ended): boolean =>
+    event.output.step?.kind === kind;
+const withOutput = <const Type extends string>(type: Type) => ({ type, params: ({ event }: Ended) => event.output });
+const noteSurvey = withOutput('noteSurvey');
+const reportDeferral = withOutput('reportDeferral');
+const killStrandedMembers = withOutput('killStrandedMembers');
+const onForced = { guard: isStep('force'), target: '#cluster.managing.membership.forcingNewCluster.awaitingLeader' } as const;
+
+/** One attempt to recover. An operator's command confirms it; otherwise the policy decides. */
+const recovery = {
+  id: 'recovery',
+  src: 'recovery',
+  input: ({ context, event }: { context: ClusterContext; event: ClusterEvent }): RecoveryInput => ({
+    situation: situationOf(context),
+    endpoints: etcdEndpoints(context.reports),
+    confirmation: event.type === 'etcd.recover' ? { taskId: event.taskId } : null,
+  }),
+  onError: exitOnFailure('recovery', '#cluster.deposed'),
 } as const;
 
 export const membership = chart.createStateConfig({
   initial: 'bootstrapping',
   on: {
     'membership.whole': { target: '.complete', actions: 'shareLeadership' },
-    'quorum.lost': '.quorumLost',
+    'quorum.lost': '.quorumLost.probingSurvivors',
     'members.listed': { actions: withEvent('noteListed') },
     'membership.bootstrap': { actions: withEvent('startInitialMembers') },
     'membership.formationFailed': { actions: withEvent('evictInitialMembers') },
@@ -62,30 +79,17 @@ export const membership = chart.createStateConfig({
       states: {
         forcing: {
           invoke: {
-            id: 'rebuildEtcd',
-            src: 'rebuildEtcd',
-            input: survivorsOf,
+            ...recovery,
             onDone: [
-              {
-                guard: ({ event }) => event.output.kind === 'forced',
-                target: 'awaitingLeader',
-                actions: { type: 'reportForced', params: ({ event }) => event.output },
-              },
-              { guard: hasNoSurvivor, target: 'retryingForce', actions: killStrandedMembers },
-              {
-                guard: ({ event }) => event.output.kind === 'unconfirmed',
-                target: '#cluster.managing.membership.quorumLost',
-                actions: { type: 'reportNotForced', params: ({ event }) => event.output },
-              },
-              { target: 'retryingForce', actions: { type: 'reportNotForced', params: ({ event }) => event.output } },
+              onForced,
+              { guard: isStep('confirm'), target: '#cluster.managing.membership.quorumLost', actions: [noteSurvey, reportDeferral] },
+              { target: 'retryingForce', actions: [reportDeferral, killStrandedMembers] },
             ],
-            onError: { target: 'retryingForce', actions: reportError('quorum.force_failed') },
           },
-          after: { rebuildMs: { target: 'retryingForce', actions: reportTimeout('quorum.force_failed') } },
         },
         retryingForce: {
           description: 'If no survivor leads, only an operator may be able to help. `quorumLost` accepts a recovery, and keeps asking.',
-          ...retryState([{ guard: 'hasLostQuorum', target: '#cluster.managing.membership.quorumLost' }, { target: 'forcing' }]),
+          ...retryState([{ guard: 'hasLostQuorum', target: probeSurvivors }, { target: 'forcing' }]),
           always: { guard: 'mayHaveMajority', target: '#cluster.managing.membership.repairing' },
         },
         awaitingLeader: {
@@ -107,33 +111,11 @@ export const membership = chart.createStateConfig({
       always: [recreateEtcd, { guard: 'areAllInitialMembersDead', target: 'bootstrapping', actions: reportAllMembersLost }],
       initial: 'awaitingOperator',
       states: {
-        awaitingOperator: {
-          tags: 'awaitingRecovery',
-          after: {
-            probeSurvivorsEveryMs: [
-              { guard: 'canProbeSurvivors', target: 'probingSurvivors' },
-              { target: 'awaitingOperator', reenter: true },
-            ],
-          },
-        },
+        awaitingOperator: { tags: 'awaitingRecovery', after: { probeSurvivorsEveryMs: 'probingSurvivors' } },
         probingSurvivors: {
           tags: 'awaitingRecovery',
-          description: 'A new daemon has no member list, so it asks a survivor.',
-          invoke: {
-            id: 'probeSurvivors',
-            src: 'rebuildEtcd',
-            input: survivorsOf,
-            onDone: [
-              {
-                guard: ({ event }) => event.output.kind === 'forced',
-                target: '#cluster.managing.membership.forcingNewCluster.awaitingLeader',
-                actions: { type: 'reportForced', params: ({ event }) => event.output },
-              },
-              { target: 'awaitingOperator', actions: killStrandedMembers },
-            ],
-            onError: { target: 'awaitingOperator', actions: reportError('quorum.force_failed') },
-          },
-          after: { rebuildMs: { target: 'awaitingOperator', actions: reportTimeout('quorum.force_failed') } },
+          description: "Keeps the operator's advice current, and continues a recovery that has begun or that the policy allows.",
+          invoke: { ...recovery, onDone: [onForced, { target: 'awaitingOperator', actions: [noteSurvey, killStrandedMembers] }] },
         },
         recovering: {
           meta: rebuildingLabel,
@@ -141,28 +123,16 @@ export const membership = chart.createStateConfig({
           // The survivor may lead before the command returns, and its result must still be reported.
           on: { 'leader.settled': {} },
           invoke: {
-            id: 'recoverEtcd',
-            src: 'recoverEtcd',
-            input: ({ context, event }) => {
-              assertEvent(event, 'etcd.recover');
-              return {
-                endpoints: etcdEndpoints(context.reports),
-                taskId: event.taskId,
-                areAllMarkedGone: possibleMembers(context.reports).every(({ taskId }) => context.markedGone.includes(taskId)),
-              };
-            },
+            ...recovery,
             onDone: [
-              { guard: hasNoSurvivor, target: 'awaitingOperator', actions: [killStrandedMembers, 'confirmMarkedGone'] },
-              {
-                target: '#cluster.managing.membership.forcingNewCluster.awaitingLeader',
-                actions: { type: 'reportRecovered', params: ({ event }) => event.output },
-              },
+              onForced,
+              { guard: isStep('discard'), target: 'awaitingOperator', actions: [killStrandedMembers, 'confirmMarkedGone'] },
+              { target: 'awaitingOperator', actions: [noteSurvey, reportDeferral] },
             ],
-            onError: { target: 'awaitingOperator', actions: reportError('quorum.recovery_failed') },
           },
-          after: { rebuildMs: { target: 'awaitingOperator', actions: reportTimeout('quorum.recovery_failed') } },
         },
       },
+      exit: 'forgetSurvey',
       // A repeated report must not interrupt the recovery.
       on: { 'leader.settled': 'repairing', 'etcd.recover': '.recovering', 'quorum.lost': {} },
       entry: {
@@ -198,12 +168,3 @@ export const membership = chart.createStateConfig({
     },
   },
 });
-
-/** The input of a forced recovery: the members to query, and those that may still be running even if they do not respond. */
-function survivorsOf({ context }: { context: ClusterContext }): Survivors {
-  return {
-    endpoints: etcdEndpoints(context.reports),
-    mayLive: possibleMembers(context.reports).map(({ taskId }) => taskId),
-    policy: context.onQuorumLoss,
-  };
-}

@@ -1,11 +1,9 @@
 /** The types that the cluster's statechart and its actions share, and the actors that it invokes. */
 import { assign, emit, enqueueActions, setup } from 'xstate';
-import { createEvent, type EventFields, type RegentEvent } from '../../domain/events/catalog.ts';
-import type { ConfirmedRecovery, RecoveryResult } from '../../domain/etcd/membership.ts';
+import { createEvent, type RegentEvent } from '../../domain/events/catalog.ts';
 import type { NameTable } from '../../domain/containers/naming.ts';
 import type { StoredCommands } from '../../domain/changes/operator-commands.ts';
 import type { ReachableNode } from '../../domain/mesos/observations.ts';
-import type { OnQuorumLoss } from '../../domain/etcd/quorum-recovery.ts';
 import type { StoredCluster } from '../../ports/cluster-store.ts';
 import { certificatesMachine } from '../containers/certificates.machine.ts';
 import { containerMachine } from '../containers/container.machine.ts';
@@ -18,7 +16,7 @@ import { daemonLeaseMachine } from '../lease/daemon-lease.machine.ts';
 import { loadMachine } from '../monitoring/load.machine.ts';
 import { membershipMachine } from '../etcd/membership.machine.ts';
 import { mesosSessionMachine } from '../mesos/mesos-session.machine.ts';
-import { required } from '../shared/params.ts';
+import { recoveryMachine } from '../etcd/recovery.machine.ts';
 import { reported, type Reported } from '../shared/report.ts';
 import { rolloutMachine } from '../changes/rollout.machine.ts';
 import { rosterMachine } from '../kernels/roster.machine.ts';
@@ -26,7 +24,7 @@ import { callbackSlot, promiseSlot } from '../shared/slots.ts';
 import { snapshotsMachine } from '../etcd/snapshots.machine.ts';
 import { storageMachine } from '../storage/storage.machine.ts';
 import type { StateMeta } from '../shared/labels.ts';
-import { containerOf, type ClusterContext, type ClusterEvent, type ClusterInput, type ClusterTag, type On } from './context.ts';
+import type { ClusterContext, ClusterEvent, ClusterInput, ClusterTag, On } from './context.ts';
 
 /** The result of publishing a hosts table. `written` holds the task ids of the containers that now have it. */
 interface Published {
@@ -34,13 +32,6 @@ interface Published {
   readonly written: readonly string[];
   /** The errors of the containers that were reachable but failed to write it. */
   readonly publishErrors: readonly string[];
-}
-
-/** The members that may have survived a quorum loss, and the policy for recovering from them. */
-export interface Survivors {
-  readonly endpoints: readonly ReachableNode[];
-  readonly mayLive: readonly string[];
-  readonly policy: OnQuorumLoss;
 }
 
 /** The child actors that code outside the statechart reads. Each has the id of its source. */
@@ -63,6 +54,7 @@ export const cluster = setup({
     leaderWatch: leaderWatchMachine,
     load: loadMachine,
     membership: membershipMachine,
+    recovery: recoveryMachine,
     failover: failoverMachine,
     storage: storageMachine,
     snapshots: snapshotsMachine,
@@ -78,31 +70,11 @@ export const cluster = setup({
     publishNames: promiseSlot<Published, { names: NameTable; table: string; nodes: readonly ReachableNode[] }>('publishNames'),
     clearNames: promiseSlot<void, { names: NameTable }>('clearNames'),
     tearDown: promiseSlot<void, { frameworkId: string | null }>('tearDown'),
-    rebuildEtcd: promiseSlot<RecoveryResult, Survivors>('rebuildEtcd'),
-    recoverEtcd: promiseSlot<ConfirmedRecovery, { endpoints: readonly ReachableNode[]; taskId: string | null; areAllMarkedGone?: boolean }>(
-      'recoverEtcd',
-    ),
     saveCommands: promiseSlot<void, { commands: StoredCommands }>('saveCommands'),
     transferLeadership: promiseSlot<void, { leader: ReachableNode; avoid: readonly string[] }>('transferLeadership'),
   },
   actions: {
     report: emit((_, event: RegentEvent) => reported(event)),
-    reportForced: emit((_, rebuilt: RecoveryResult) => reported(createEvent('quorum.forced', survivorOf(rebuilt)))),
-    reportRecovered: emit((_, rebuilt: ConfirmedRecovery) => reported(createEvent('quorum.recovered', survivorOf(rebuilt)))),
-    reportNotForced: emit((_, rebuilt: RecoveryResult) => {
-      const reason = required('why' in rebuilt ? rebuilt.why : null, 'the reason why no cluster was forced');
-      return reported(createEvent(rebuilt.kind === 'unconfirmed' ? 'quorum.confirmation_needed' : 'quorum.force_deferred', { reason }));
-    }),
-    /** Kills the learners and the members without a first leader that outlive all others. They block a new bootstrap. */
-    killStrandedMembers: enqueueActions(({ context, enqueue }, rebuilt: RecoveryResult) => {
-      if (rebuilt.kind !== 'voteless') return;
-      for (const taskId of rebuilt.taskIds) {
-        const target = containerOf(context, taskId);
-        if (target === undefined) continue;
-        enqueue.sendTo(target, { type: 'condemn', why: 'it is a learner or never had a leader, and the other members have died' });
-        enqueue.sendTo(target, { type: 'kill.granted' });
-      }
-    }),
     /** Reports each failure to write a hosts table, unless the previous attempt failed with the same error. */
     reportPublishFailures: enqueueActions(({ context, enqueue }, { publishErrors }: Published) => {
       for (const why of publishErrors)
@@ -155,9 +127,4 @@ export function assignWith<Params>(
   update: (args: { context: ClusterContext }, params: Params) => Partial<ClusterContext>,
 ): ActionWith<Params> {
   return cluster.assign(update as never) as ActionWith<Params>;
-}
-
-function survivorOf(rebuilt: RecoveryResult): EventFields<'quorum.forced'> {
-  const { taskId, revision } = required(rebuilt.kind === 'forced' ? rebuilt : null, 'a survivor');
-  return { taskId, revision };
 }

@@ -27,6 +27,7 @@ const stretchedDelays: Readonly<Record<string, readonly string[]>> = {
   membership: ['membershipCallMs', 'membershipWaitMs'],
   mesosSession: ['subscribeMs'],
   nodeWatch: ['healthCheckRetryMs', 'healthCheckTimeoutMs'],
+  recovery: ['rebuildMs', 'storeMs', 'surveyMs'],
   rollout: ['retryMs', 'rolloutBlockedMs', 'rolloutCheckMs', 'rolloutStepMs'],
   storage: ['storageProbeEveryMs', 'storageProbeMs'],
 };

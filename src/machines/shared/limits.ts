@@ -57,6 +57,8 @@ export const limits = {
   unresponsiveLeaderMs: 8_000,
 
   bootstrapRetryMs: 2_000,
+  /** Deadline for polling the members after a quorum loss. */
+  surveyMs: 20_000,
   /** Deadline for forcing a new cluster from one member. */
   rebuildMs: 20_000,
   /** Interval between checks of whether a lost quorum is permanent. */

@@ -11,6 +11,7 @@ import type { Countdown } from './deadline.ts';
 
 const finalSnapshotDeadline = { timeoutMs: 180_000 };
 const maxSnapshots = 3;
+const recoveryResults: readonly EventCode[] = ['quorum.discarding_members', 'quorum.recovered', 'quorum.forced', 'etcd.all_members_lost'];
 
 export const isListCurrent = ({ isSnapshotting }: ClusterStatus): boolean => isSnapshotting !== true;
 
@@ -46,7 +47,7 @@ export async function forceNewCluster(api: ApiClient, taskId: string | null, cou
   const isDone = ({ state }: ClusterStatus): boolean => state.includes('membership.whole');
   const events = await perform(api, { type: 'etcd.recover', taskId }, ['quorum.recovery_failed'], countdown, isDone);
   if (events === null) throw unknownOutcome();
-  return events.filter(({ code }) => code === 'quorum.recovered' || code === 'quorum.forced' || code === 'etcd.all_members_lost');
+  return events.filter(({ code }) => recoveryResults.includes(code));
 }
 
 /** Restores an etcd snapshot, and resolves to the event that reports the result. */

@@ -1,0 +1,178 @@
+/** Decides how etcd is recovered after a quorum loss. The advice of `status`, the dry run and the recovery itself all follow this plan. */
+import { mostAdvanced, type MemberStatus } from './leadership.ts';
+import { canLose, isMajorityDead, type ListedMember } from './membership.ts';
+import { whyConfirmationIsNeeded, type EtcdUsage, type OnQuorumLoss } from './quorum-recovery.ts';
+
+/** What a member tells its peers. It does so even while it waits for a leader, and therefore serves no client. */
+export interface PeerView {
+  /** Whether it has ever had a leader. If not, it holds nothing but the snapshot that it started from. */
+  readonly hasJoined: boolean;
+  /** The members that it knows. */
+  readonly members: readonly ListedMember[];
+  readonly clusterId?: string | undefined;
+}
+
+/** What a container says of its member: a recovery from it is running or has failed, or else whether it has data. */
+export type LocalState = 'recovering' | 'failed' | 'present' | 'absent';
+
+/** The answers of one member. A field is absent if that question got none. */
+export interface Sighting {
+  readonly taskId: string;
+  readonly status?: MemberStatus | undefined;
+  readonly view?: PeerView | undefined;
+  readonly local?: LocalState | undefined;
+  readonly usage?: EtcdUsage | undefined;
+}
+
+/** The survivor that was last chosen, and the etcd cluster that it was to leave. The id is `null` if its etcd did not respond. */
+export interface ChosenSurvivor {
+  readonly taskId: string;
+  readonly clusterId: string | null;
+}
+
+/** The result of polling the members and the store. */
+export interface RecoverySurvey {
+  readonly hasQuorum: boolean;
+  readonly sightings: readonly Sighting[];
+  readonly chosen: ChosenSurvivor | null;
+}
+
+/** What the daemon knows without polling. */
+export interface Situation {
+  /** The containers whose etcd was started, and which Mesos has not reported dead. */
+  readonly members: readonly { readonly taskId: string; readonly hostname: string | null; readonly isMarkedGone: boolean }[];
+  /** The last member list. A new daemon has none. */
+  readonly listed: readonly ListedMember[];
+  readonly policy: OnQuorumLoss;
+}
+
+/** An operator's confirmation. `taskId` names the survivor, or leaves the choice to the plan. */
+export interface Confirmation {
+  readonly taskId: string | null;
+}
+
+export type RecoveryStep =
+  | { readonly kind: 'force'; readonly survivor: ChosenSurvivor }
+  /** No voter is left. These members are killed, so that a new cluster can start from the newest snapshot. */
+  | { readonly kind: 'discard'; readonly taskIds: readonly string[] }
+  /** Nothing may be done yet. `confirm`: the majority is dead, and an operator must accept the loss. `refuse`: a confirmation is void. */
+  | { readonly kind: 'wait' | 'confirm' | 'refuse'; readonly why: string };
+
+export interface RecoveryPlan {
+  /** The member from which a new cluster is forced, once that is allowed; `null` if there is none. */
+  readonly survivor: string | null;
+  /** The survivor's etcd revision, if it reports one. */
+  readonly revision?: string;
+  /** The hosts of the members that do not respond but may still run. The survivor's host is not among them. */
+  readonly hostsToKeepOff: readonly string[];
+  /** The members that may have writes which the survivor, or else the snapshot, lacks. The recovery gives them up. */
+  readonly possiblyAhead: readonly string[];
+  /** What Regent may do now. */
+  readonly step: RecoveryStep;
+}
+
+/** @param confirmation `null` if only the policy can allow the recovery */
+export function planRecovery(situation: Situation, survey: RecoverySurvey, confirmation: Confirmation | null = null): RecoveryPlan {
+  const all = situation.members.map(({ taskId }) => survey.sightings.find((seen) => seen.taskId === taskId) ?? { taskId });
+  const voters = all.filter((seen) => !isMissing(seen) && !isEmpty(seen) && !isLearner(seen, situation.listed));
+  const named = confirmation?.taskId ?? null;
+  const source = named === null ? bestOf(eligible(voters, all, survey.chosen)) : voters.find(({ taskId }) => taskId === named);
+  const hostOf = (seen?: Sighting): string | null => situation.members.find(({ taskId }) => taskId === seen?.taskId)?.hostname ?? null;
+  const hosts = new Set(all.filter(isMissing).flatMap((seen) => hostOf(seen) ?? []));
+  const step = (): RecoveryStep => {
+    if (survey.hasQuorum) return { kind: 'wait', why: 'a majority of the members responds' };
+    const refuse = (why: string): RecoveryStep => ({ kind: confirmation === null ? 'wait' : 'refuse', why });
+    const busy = all.find((seen) => seen !== source && seen.local === 'recovering' && hasBegun(seen));
+    if (busy !== undefined) return refuse(`the recovery of ${busy.taskId} is unfinished; wait, or kill that container`);
+    if (source !== undefined) return (confirmation === null && obstacleTo(source, all, situation, survey.chosen)) || forceFrom(source);
+    if (named !== null) return refuse(`${named} does not answer, or is not a voter`);
+    if (all.some((seen) => mayElect(seen, all, situation.listed))) return refuse('the remaining members may still elect a leader');
+    const unknown = situation.members.filter(({ isMarkedGone }, k) => isMissing(all[k]) && (confirmation === null || !isMarkedGone));
+    if (unknown.length > 0)
+      return refuse(`no voting member responds; if the hosts of ${idsOf(unknown).join(', ')} are permanently off, mark their agents gone`);
+    const learner = all.find((seen) => !isEmpty(seen));
+    const needsPolicy = confirmation === null && (learner !== undefined || situation.policy === 'ask');
+    const why = needsPolicy ? whyConfirmationIsNeeded(situation.policy, learner?.usage ?? 'unknown') : null;
+    return why === null ? { kind: 'discard', taskIds: idsOf(all.filter((seen) => !isMissing(seen))) } : { kind: 'confirm', why };
+  };
+  return {
+    survivor: source?.taskId ?? null,
+    ...(source?.status?.revision !== undefined && { revision: source.status.revision }),
+    hostsToKeepOff: [...hosts].filter((host) => host !== hostOf(source)).toSorted(),
+    possiblyAhead: idsOf(all.filter((seen) => seen !== source && !isEmpty(seen) && !isBehind(seen, source))),
+    step: step(),
+  };
+}
+
+const idsOf = (members: readonly { readonly taskId: string }[]): readonly string[] => members.map(({ taskId }) => taskId);
+const clusterOf = ({ status, view }: Sighting): string | null => status?.clusterId ?? view?.clusterId ?? null;
+const forceFrom = (source: Sighting): RecoveryStep => ({
+  kind: 'force',
+  survivor: { taskId: source.taskId, clusterId: clusterOf(source) },
+});
+const isMissing = (seen?: Sighting): boolean => (seen?.status ?? seen?.view ?? seen?.local) === undefined;
+/** Whether a recovery has stopped this member. One that serves clients again has completed it. */
+const hasBegun = ({ status, local }: Sighting): boolean => status === undefined && (local === 'recovering' || local === 'failed');
+
+/** Whether it is known to hold no write of a client. */
+function isEmpty(seen: Sighting): boolean {
+  return seen.status === undefined && !hasBegun(seen) && (seen.view === undefined ? seen.local === 'absent' : !seen.view.hasJoined);
+}
+
+function isLearner(seen: Sighting, listed: readonly ListedMember[]): boolean {
+  const own = (seen.view?.members ?? listed).find(({ name }) => name === seen.taskId);
+  return seen.status?.isLearner ?? (!hasBegun(seen) && own?.isLearner === true);
+}
+
+/** Whether it has not had a leader yet, but enough of its peers are left to elect one. */
+function mayElect(seen: Sighting, all: readonly Sighting[], listed: readonly ListedMember[]): boolean {
+  const peers = seen.view === undefined ? all.filter((other) => !isMissing(other)) : all.filter(({ view }) => view !== undefined);
+  return isEmpty(seen) && canLose(seen.view?.members ?? listed, idsOf(peers), []);
+}
+
+/**
+ * While the chosen survivor answers, no other member of the cluster that it was to leave is eligible. The command may still be on its way,
+ * and a second one would split the cluster. After it, those members hold an abandoned history. The choice thus never has to be deleted.
+ */
+function eligible(voters: readonly Sighting[], all: readonly Sighting[], chosen: ChosenSurvivor | null): readonly Sighting[] {
+  const holder = all.find(({ taskId }) => taskId === chosen?.taskId);
+  const holds = holder !== undefined && (voters.includes(holder) || mayElect(holder, all, []));
+  return voters.filter((seen) => !holds || seen === holder || !isBoundBy(chosen, seen));
+}
+
+/** A member that does not name its cluster may belong to the chosen survivor's. */
+const isBoundBy = (chosen: ChosenSurvivor | null, seen: Sighting): boolean => [null, chosen?.clusterId].includes(clusterOf(seen));
+
+/** A recovery that has begun goes first. A restarted voter reports no log position, and one whose etcd is down not even its role. */
+function bestOf(voters: readonly Sighting[]): Sighting | undefined {
+  const responding = voters.flatMap(({ status }) => status ?? []);
+  // Raft indexes are comparable only within one cluster. A recovery raises the revision, so the newest cluster has the highest.
+  const [newest] = responding.toSorted((a, b) => Number(BigInt(b.revision ?? 0) - BigInt(a.revision ?? 0)));
+  const best = mostAdvanced(responding.filter(({ clusterId }) => clusterId === newest?.clusterId));
+  const known = voters.find(({ taskId }) => taskId === best?.taskId);
+  return voters.find(hasBegun) ?? known ?? voters.find(({ view }) => view !== undefined) ?? voters[0];
+}
+
+/** Whether the source is known to have everything that this member has. */
+function isBehind({ status }: Sighting, source: Sighting | undefined): boolean {
+  if (status === undefined || source?.status === undefined || status.clusterId !== source.status.clusterId) return false;
+  return BigInt(status.raftIndex ?? 0) <= BigInt(source.status.raftIndex ?? 0);
+}
+
+/** Why a new cluster may not be forced from the source without an operator; `null` if it may. */
+function obstacleTo(
+  source: Sighting,
+  all: readonly Sighting[],
+  { listed, policy }: Situation,
+  chosen: ChosenSurvivor | null,
+): RecoveryStep | null {
+  const isChosenMissing = all.some((seen) => seen.taskId === chosen?.taskId && isMissing(seen));
+  if (isChosenMissing && isBoundBy(chosen, source))
+    return { kind: 'confirm', why: `a new cluster may already have been forced from ${chosen?.taskId}, which does not respond` };
+  // That recovery was allowed when it began.
+  if (hasBegun(source)) return null;
+  if (!isMajorityDead(source.view?.members ?? listed, idsOf(all)))
+    return { kind: 'wait', why: 'a majority of the members may still be running' };
+  const why = whyConfirmationIsNeeded(policy, source.usage ?? 'unknown');
+  return why === null ? null : { kind: 'confirm', why };
+}

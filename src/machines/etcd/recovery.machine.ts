@@ -1,0 +1,137 @@
+/**
+ * One attempt to recover etcd after a quorum loss. It surveys the members, and carries out the plan that follows. The survivor is stored
+ * before it is touched, so the attempt can be stopped at any step: the next one, by any daemon, continues with the same survivor.
+ */
+import { assign, enqueueActions, sendParent, setup } from 'xstate';
+import {
+  planRecovery,
+  type ChosenSurvivor,
+  type Confirmation,
+  type RecoveryPlan,
+  type RecoveryStep,
+  type RecoverySurvey,
+  type Situation,
+} from '../../domain/etcd/recovery-plan.ts';
+import { createEvent } from '../../domain/events/catalog.ts';
+import type { ReachableNode } from '../../domain/mesos/observations.ts';
+import { delaysOf } from '../shared/delays.ts';
+import { advice, waiting, type StateMeta } from '../shared/labels.ts';
+import { required } from '../shared/params.ts';
+import { reported, timedOut } from '../shared/report.ts';
+import { promiseSlot, reasonOf } from '../shared/slots.ts';
+
+export interface RecoveryInput {
+  readonly situation: Situation;
+  readonly endpoints: readonly ReachableNode[];
+  readonly confirmation: Confirmation | null;
+}
+
+export interface RecoveryOutput {
+  /** The step that was taken, or that is left to the parent; `null` after a failure, which has been reported. */
+  readonly step: RecoveryStep | null;
+  readonly survey: RecoverySurvey | null;
+}
+
+type RecoveryContext = RecoveryInput & { survey: RecoverySurvey | null; plan: RecoveryPlan | null };
+
+const planOf = ({ plan }: RecoveryContext): RecoveryPlan => required(plan, 'a plan');
+
+function survivorOf(context: RecoveryContext): ChosenSurvivor {
+  const { step } = planOf(context);
+  return required(step.kind === 'force' ? step.survivor : null, 'a survivor');
+}
+
+const onError = {
+  target: 'failed',
+  actions: { type: 'reportFailure', params: ({ event }: { event: { error: unknown } }) => reasonOf(event.error) },
+} as const;
+const onTimeout = { target: 'failed', actions: { type: 'reportFailure', params: timedOut } } as const;
+
+export const recoveryMachine = setup({
+  types: { input: {} as RecoveryInput, context: {} as RecoveryContext, output: {} as RecoveryOutput, meta: {} as StateMeta },
+  actors: {
+    surveyMembers: promiseSlot<RecoverySurvey, { endpoints: readonly ReachableNode[]; needsUsage: boolean }>('surveyMembers'),
+    saveSurvivor: promiseSlot<void, ChosenSurvivor>('saveSurvivor'),
+    /** Resolves to the last revision that the survivor held. */
+    forceNewCluster: promiseSlot<string, ReachableNode>('forceNewCluster'),
+  },
+  actions: {
+    announceLoss: enqueueActions(({ context, enqueue }) => {
+      const { survivor, possiblyAhead: members } = planOf(context);
+      if (members.length > 0) enqueue.sendParent(reported(createEvent('quorum.discarding_members', { survivor, members })));
+    }),
+    reportSuccess: sendParent(({ context }, revision: string) =>
+      reported(createEvent(context.confirmation ? 'quorum.recovered' : 'quorum.forced', { taskId: survivorOf(context).taskId, revision })),
+    ),
+    reportFailure: sendParent(({ context }, reason: string) =>
+      reported(createEvent(context.confirmation ? 'quorum.recovery_failed' : 'quorum.force_failed', { reason })),
+    ),
+  },
+  guards: { isStep: ({ context }, kind: RecoveryStep['kind']) => planOf(context).step.kind === kind },
+  delays: delaysOf('rebuildMs', 'storeMs', 'surveyMs'),
+}).createMachine({
+  id: 'recovery',
+  context: ({ input }) => ({ ...input, survey: null, plan: null }),
+  initial: 'surveyingMembers',
+  output: ({ context: { plan, survey } }) => ({ step: plan?.step ?? null, survey }),
+  states: {
+    surveyingMembers: {
+      meta: waiting('the remaining etcd members and their containers to respond', advice.container),
+      invoke: {
+        id: 'surveyMembers',
+        src: 'surveyMembers',
+        input: ({ context: { endpoints, situation, confirmation } }) => ({
+          endpoints,
+          needsUsage: confirmation === null && situation.policy === 'auto',
+        }),
+        onDone: {
+          target: 'choosingStep',
+          actions: assign(({ context, event: { output } }) => ({
+            survey: output,
+            plan: planRecovery(context.situation, output, context.confirmation),
+          })),
+        },
+        onError,
+      },
+      after: { surveyMs: onTimeout },
+    },
+    choosingStep: {
+      always: [
+        { guard: { type: 'isStep', params: 'force' }, target: 'savingSurvivor', actions: 'announceLoss' },
+        { guard: { type: 'isStep', params: 'discard' }, target: 'noSurvivor', actions: 'announceLoss' },
+        { target: 'deferred' },
+      ],
+    },
+    savingSurvivor: {
+      meta: waiting('the infra etcd to store the chosen survivor', advice.infraEtcd),
+      invoke: {
+        id: 'saveSurvivor',
+        src: 'saveSurvivor',
+        input: ({ context }) => survivorOf(context),
+        onDone: 'forcingNewCluster',
+        onError,
+      },
+      after: { storeMs: onTimeout },
+    },
+    forcingNewCluster: {
+      meta: waiting('the survivor to lead a new etcd cluster', advice.etcd),
+      description: 'The command continues in the container if this state is left.',
+      invoke: {
+        id: 'forceNewCluster',
+        src: 'forceNewCluster',
+        input: ({ context }) =>
+          required(
+            context.endpoints.find(({ taskId }) => taskId === survivorOf(context).taskId),
+            "the survivor's address",
+          ),
+        onDone: { target: 'recovered', actions: { type: 'reportSuccess', params: ({ event }) => event.output } },
+        onError,
+      },
+      after: { rebuildMs: onTimeout },
+    },
+    recovered: { type: 'final' },
+    noSurvivor: { type: 'final', description: 'The cluster chart kills what is left, and etcd starts from the newest snapshot.' },
+    deferred: { type: 'final', description: 'The plan allows nothing yet.' },
+    failed: { type: 'final', entry: assign({ plan: null }) },
+  },
+});
