@@ -6,15 +6,15 @@ import { before, test } from 'node:test';
 import { isDeepStrictEqual } from 'node:util';
 import type { Job } from '../../../src/domain/jobs/job.ts';
 import type { LostVariable } from '../../../src/domain/jupyter/kernels.ts';
-import { readStatusOf } from '../../../src/targets/local/access/api.ts';
 import releasedHealthy from '../../fixtures/cluster-0.7.0/status-healthy.json' with { type: 'json' };
 import releasedLoss from '../../fixtures/cluster-0.7.0/status-quorum-loss.json' with { type: 'json' };
 import { until } from '../../support/deadline.ts';
 import { writeNotebook } from '../../support/job-notebooks.ts';
 import { asUser, docker, eventually, idOf, members, succeeds } from '../rig/lifecycle/etcd-client.ts';
+import { assertRecoveredFrom, endEtcd, killEtcd, loseQuorum } from '../rig/lifecycle/last-copy.ts';
 import { fileOperationTests } from '../rig/operations/file-operations.ts';
 import { jobTests } from '../rig/operations/jobs.ts';
-import { healthy, listen, name, regent } from '../rig/test-cluster.ts';
+import { listen, name, regent } from '../rig/test-cluster.ts';
 import { assertDataKept, assertNoRequestFails, folderOwner, notebookFolder, openJupyter } from './cluster.ts';
 
 export function scheduledJobTests(): void {
@@ -72,15 +72,12 @@ async function awaitStatesOf(released: { state: string; containers: readonly { s
 }
 
 export function quorumLossTests(): void {
-  test('after the loss of two containers, the cluster waits for `recover`, and then has its data', async () => {
+  test('after the loss of two containers and a crash of the last etcd, the cluster waits for `recover`, and then has its data', async () => {
     await awaitStatesOf(releasedHealthy);
-    const killed = (await members()).slice(0, 2).map(idOf);
-    await succeeds(docker('kill', ...killed));
-    await eventually('the quorum is lost', async () => (await readStatusOf(name)).state.includes('quorumLost'));
+    const loss = await loseQuorum('kept');
     await awaitStatesOf(releasedLoss);
-    assert.match(await regent('status'), /etcd has lost its quorum.*regent recover/);
-    await regent('recover', '--yes');
-    await healthy(killed);
+    await endEtcd(loss.survivor, killEtcd);
+    await assertRecoveredFrom(loss, 'kept');
     await assertDataKept();
     await using jupyter = await openJupyter();
     await jupyter.assertCellRuns();

@@ -84,6 +84,7 @@ function cases(makeWorld: () => Promise<World>): void {
     await world.until(first.deleteIntent('t2'));
     await world.until(first.saveNames(['t1', null]));
     await world.until(first.saveCommands({ isPaused: true, drained: ['agent1'], size: null }));
+    await world.until(first.saveSurvivor({ taskId: 't1', clusterId: '7' }));
     const { generation } = await world.until(first.load());
     await world.until(first.close());
 
@@ -101,6 +102,7 @@ function cases(makeWorld: () => Promise<World>): void {
       },
     );
     assert.ok(BigInt(loaded.generation) > BigInt(generation));
+    assert.deepEqual(await world.until(second.readSurvivor()), { taskId: 't1', clusterId: '7' });
     await world.until(second.close());
   });
 
@@ -274,6 +276,7 @@ function cases(makeWorld: () => Promise<World>): void {
     await world.until(store.erase());
     const loaded = await world.until(store.load());
     assert.deepEqual([loaded.frameworkId, loaded.intents, loaded.names], [null, [], []]);
+    assert.equal(await world.until(store.readSurvivor()), null);
     assert.deepEqual(loaded.route, closing(open));
     assert.equal(await world.until(store.secret('kept', () => Promise.resolve('y'))), secret);
     await world.until(store.close());

@@ -112,6 +112,8 @@ function cases(makeWorld: () => World): void {
     assert.deepEqual(voters.find(({ name }) => name === 'm1')?.peerUrls, [peerUrlOf(world.addressOf(1))]);
     await retry(async () => assert.equal((await world.etcd.statuses(members, statusTimeoutMs)).length, 3));
     for (const member of members) await retry(async () => assert.equal((await world.etcd.peerView(member))?.hasJoined, true));
+    const [{ clusterId }] = await world.until(world.etcd.statuses(members, statusTimeoutMs));
+    assert.equal((await world.until(world.etcd.peerView(members[0])))?.clusterId, clusterId);
   });
 
   test('a write through one member is read through all', () => retry(() => world.etcd.putThroughOneGetThroughAll(members, 'k', 'v')));

@@ -190,7 +190,7 @@ function cases(makeWorld: () => Promise<World>): void {
       ),
     );
     if (world.loseQuorum !== undefined) {
-      const hasFailed = (): Promise<boolean> => world.daemon().hasFailedRebuild(node(), never);
+      const hasFailed = async (): Promise<boolean> => (await world.daemon().probeEtcd(node(), never)) === 'failed';
       await waitFor('a new daemon sees the failure', hasFailed);
       // If the health check started etcd, the next exit would end the container, which holds the only copy.
       await assert.rejects(shell.checkHealth(node(), { mayServe: true }, never), /etcd did not run/);
@@ -200,7 +200,7 @@ function cases(makeWorld: () => Promise<World>): void {
     world.breakEtcd(false);
     await Promise.all([shell, world.daemon()].map((each) => world.until(each.rebuildEtcd(node(), never))));
     await waitFor('etcd runs', () => world.etcdRuns());
-    assert.equal(await world.until(shell.hasFailedRebuild(node(), never)), false);
+    assert.equal(await world.until(shell.probeEtcd(node(), never)), 'present');
   });
 
   test('an etcd snapshot is stored on the share, and restored by its name', async () => {

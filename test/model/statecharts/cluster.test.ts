@@ -17,6 +17,7 @@ import { canRemove } from '../../../src/machines/cluster/maintenance.actions.ts'
 import { switchoverObstacle } from '../../../src/machines/cluster/switchover.ts';
 import type { ContainerInput } from '../../../src/machines/containers/container.context.ts';
 import { isProvisioned, type ContainerReport } from '../../../src/domain/containers/container-reports.ts';
+import type { RecoveryInput, RecoveryOutput } from '../../../src/machines/etcd/recovery.machine.ts';
 import { limits } from '../../../src/machines/shared/limits.ts';
 import type { LaunchIntent, StoredCluster } from '../../../src/ports/cluster-store.ts';
 import { describeStatechart, fieldsOf } from './statechart.ts';
@@ -278,8 +279,8 @@ function novelty(run: Run): readonly string[] {
 
 /** The learners that a recovery found as the only survivors, or `null` if the step has no such result. */
 function survivingLearners({ move }: Step): readonly string[] | null {
-  const output = move?.kind === 'answer' ? (move.output as { kind?: string; taskIds?: readonly string[] } | undefined) : undefined;
-  return output?.kind === 'voteless' ? (output.taskIds ?? []) : null;
+  const step = move?.kind === 'answer' ? (move.output as RecoveryOutput | undefined)?.step : undefined;
+  return step?.kind === 'discard' ? step.taskIds : null;
 }
 
 /** Shortened, so that the search need not step through the other timers for so long. The simulator's tests use the real one. */
@@ -311,16 +312,14 @@ describeStatechart(clusterMachine.provide({ delays: { overloadGraceMs } }) as un
     clearNames: () => [undefined],
     tearDown: () => [undefined],
     saveCommands: () => [undefined],
-    rebuildEtcd: () => [
-      { kind: 'forced', taskId: a, revision: '7' },
-      { kind: 'unchanged', why: 'a majority of its members may still live' },
-      { kind: 'unconfirmed', why: 'the surviving members may lack acknowledged writes of users' },
-      { kind: 'voteless', taskIds: [a] },
-    ],
-    recoverEtcd: () => [
-      { kind: 'forced', taskId: a, revision: '7' },
-      { kind: 'voteless', taskIds: [a] },
-    ],
+    recovery: () =>
+      [
+        { kind: 'force', survivor: { taskId: a, clusterId: null } },
+        { kind: 'wait', why: 'a majority of its members may still live' },
+        { kind: 'confirm', why: 'the surviving members may lack acknowledged writes of users' },
+        { kind: 'discard', taskIds: [a] },
+        null,
+      ].map((step) => ({ step, survey: null })),
     transferLeadership: () => [undefined],
     evacuation: () => [undefined],
     load: () => [],
@@ -366,8 +365,11 @@ describeStatechart(clusterMachine.provide({ delays: { overloadGraceMs } }) as un
       const context = contextOf(step);
       assert.ok(!mayBeSlow(context, c) && !aliveIn(context).includes(c) && canLose(context.listed, aliveIn(context), [c]));
     },
-    'a forced recovery is attempted only after every slot has reported, and while a member may be running': () => (step) => {
-      if (!step.started.some(({ slot }) => slot === 'rebuildEtcd')) return;
+    'the policy allows a recovery only after every slot has reported, and while a member may be running': () => (step) => {
+      const input = step.started.find(({ slot }) => slot === 'recovery')?.input as RecoveryInput | undefined;
+      if (input === undefined) return;
+      assert.equal(input.confirmation !== null, isEvent(step, 'etcd.recover'), 'only an operator confirms');
+      if (input.situation.policy === 'ask') return;
       const context = contextOf(step);
       assert.equal(Object.keys(context.reports).length, context.size);
       assert.ok(isFormed(context) && mayLive(context).length > 0);
@@ -791,7 +793,7 @@ describeStatechart(clusterMachine.provide({ delays: { overloadGraceMs } }) as un
         if (!step.to.matches({ managing: { membership: 'quorumLost' } }) || step.from.matches({ managing: { membership: 'quorumLost' } }))
           return;
         // If the majority is known to be dead, the timeout does not apply.
-        if (step.answered?.slot === 'rebuildEtcd') return assert.partialDeepStrictEqual(step.move, { output: { kind: 'unconfirmed' } });
+        if (step.answered?.slot === 'recovery') return assert.partialDeepStrictEqual(step.move, { output: { step: { kind: 'confirm' } } });
         const isRetrying = step.from.matches({ managing: { membership: { forcingNewCluster: 'retryingForce' } } });
         assert.ok(isRetrying ? hasDeadMajority(contextOf(step)) : sinceMs !== null && step.atMs - sinceMs >= limits.quorumLossMs);
         if (!isRetrying && contextOf(step).isOverloaded && mayLive(contextOf(step)).length >= size)

@@ -40,6 +40,7 @@ const goesOn = [
 /** Actors that are exempt from having a deadline, each with the reason. */
 const waitsForEver = {
   evacuation: 'each of its states has a deadline',
+  recovery: 'each of its states has a deadline',
   awaitWork: 'it ends at the next due time, which may be a year away',
   attachLock: 'the expiry of the outgoing lease ends the wait',
   regainLease: 'as for acquireLease',

@@ -2,10 +2,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { defineAddLearnerActor, defineTransferLeadershipActor, defineReadStatusesActor } from '../../../src/actors/etcd.actors.ts';
-import { defineRebuildActor, defineRecoverActor } from '../../../src/actors/etcd-recovery.actors.ts';
+import { defineRecoveryActors } from '../../../src/actors/etcd-recovery.actors.ts';
 import type { Leader, MemberStatus } from '../../../src/domain/etcd/leadership.ts';
 import type { EtcdCluster } from '../../../src/ports/etcd-cluster.ts';
-import type { NodeShell } from '../../../src/ports/node-shell.ts';
 import { ask, follow, recordingPort } from './actors.ts';
 
 const endpoints = [{ taskId: 'a', address: '10.0.0.1' }];
@@ -168,128 +167,21 @@ test('a stable cluster is polled through the leader and a rotating follower, and
   }
 });
 
-test('a new cluster is forced from the most up-to-date member, and only if the majority is dead and unresponsive', async () => {
-  const left = [
-    { taskId: 'a', address: '10.0.0.1' },
-    { taskId: 'b', address: '10.0.0.2' },
-  ];
-  const all = ['a', 'b', 'c', 'd'].map((name, k) => voter(name, k));
-  const statuses = (): Promise<unknown> =>
-    Promise.resolve([
-      { ...status('a', '0'), raftIndex: '7' },
-      { ...status('b', '0'), raftIndex: '8' },
-    ]);
-  const rebuilt = async (members: () => Promise<unknown>, mayLive: readonly string[]) => {
-    const { port } = recordingPort<EtcdCluster>({ members, statuses, membersKnownTo: () => Promise.resolve(all) });
-    const shell = recordingPort<NodeShell>();
-    const { kind } = (await ask(defineRebuildActor(port, shell.port), { endpoints: left, policy: 'accept-loss', mayLive })) as {
-      readonly kind: string;
-    };
-    return [kind, ...shell.calls.filter(([method]) => method === 'rebuildEtcd')];
-  };
-  const noLeader = (): Promise<unknown> => Promise.reject(new Error('no leader'));
-  assert.deepEqual(await rebuilt(noLeader, ['a', 'b']), ['forced', ['rebuildEtcd', left[1]]]);
-  assert.deepEqual(await rebuilt(noLeader, ['a', 'b', 'c']), ['unchanged']);
-  assert.deepEqual(await rebuilt(() => Promise.resolve(all), ['a', 'b']), ['unchanged']);
-});
-
-test('a recovery waits for a briefly unresponsive member, which may be the most up to date, but not indefinitely', async () => {
-  const left = [
-    { taskId: 'a', address: '10.0.0.1' },
-    { taskId: 'b', address: '10.0.0.2' },
-  ];
-  const chosen = async (silences: number): Promise<unknown> => {
-    let looks = 0;
-    const { port } = recordingPort<EtcdCluster>({
+test('a survey waits for a briefly unresponsive member, which may be the most up to date, and then asks its peer port', async () => {
+  const view = { hasJoined: true, members: [] };
+  const sight = async (silences: number): Promise<unknown> => {
+    let polls = 0;
+    const { port: etcd } = recordingPort<EtcdCluster>({
+      statuses: () => Promise.resolve(++polls > silences ? [status('a', '0')] : []),
       members: () => Promise.reject(new Error('no leader')),
-      statuses: () => {
-        looks += 1;
-        const late = looks > silences ? [{ ...status('b', '0'), raftIndex: '8' }] : [];
-        return Promise.resolve([{ ...status('a', '0'), raftIndex: '7' }, ...late]);
-      },
-      membersKnownTo: () => Promise.resolve(['a', 'b', 'c', 'd'].map((name, k) => voter(name, k))),
+      membersKnownTo: () => Promise.resolve([]),
+      peerView: () => Promise.resolve(view),
     });
-    const { taskId } = (await ask(defineRebuildActor(port, recordingPort<NodeShell>().port), {
-      endpoints: left,
-      policy: 'accept-loss',
-      mayLive: ['a', 'b'],
-    })) as {
-      readonly taskId: string;
-    };
-    return taskId;
+    const shell = { probeEtcd: () => Promise.reject(new Error('no SSH connection')) };
+    const { surveyMembers } = defineRecoveryActors({ etcd, shell, store: { readSurvivor: () => Promise.resolve(null) } });
+    const { hasQuorum, sightings } = await ask(surveyMembers, { endpoints, needsUsage: true });
+    return [hasQuorum, sightings[0].status, sightings[0].view, sightings[0].local];
   };
-  assert.equal(await chosen(2), 'b');
-  assert.equal(await chosen(Number.POSITIVE_INFINITY), 'a');
-});
-
-test('a cluster is never forced from a learner, and learners are reported only if no other member may be running', async () => {
-  const { port } = recordingPort<EtcdCluster>({
-    members: () => Promise.reject(new Error('no leader')),
-    statuses: () => Promise.resolve([{ ...status('a', '0'), isLearner: true }]),
-    peerView: () => Promise.resolve(null),
-  });
-  const shell = recordingPort<NodeShell>();
-  const rebuilt = (mayLive: readonly string[]): Promise<unknown> =>
-    ask(defineRebuildActor(port, shell.port), { endpoints, policy: 'accept-loss', mayLive }) as Promise<unknown>;
-  const recovered = (taskId: string | null): Promise<unknown> =>
-    ask(defineRecoverActor(port, shell.port), { endpoints, taskId }) as Promise<unknown>;
-  const voteless = { kind: 'voteless', taskIds: ['a'] };
-  assert.deepEqual(await rebuilt(['a']), voteless);
-  await assert.rejects(rebuilt(['a', 'b']), /possibly still running: a, b/);
-  assert.deepEqual(await recovered(null), voteless, 'the operator has confirmed that the others are dead');
-  await assert.rejects(recovered('a'), { code: 'REGENT_NO_VOTE' });
-  await assert.rejects(recovered('b'), /b does not answer/, 'naming an unresponsive member does not select another');
-  assert.ok(shell.calls.every(([method]) => method === 'hasFailedRebuild'));
-});
-
-test('a voter that restarted without a quorum is a survivor, and a recovered member that has no leader yet is not given up', async () => {
-  const node = { taskId: 'a', address: '10.0.0.1' };
-  const portWith = (hasJoined: boolean, names: readonly string[]) =>
-    recordingPort<EtcdCluster>({
-      members: () => Promise.reject(new Error('no leader')),
-      statuses: () => Promise.resolve([]),
-      peerView: () => Promise.resolve({ taskId: 'a', hasJoined, members: names.map((name, k) => voter(name, k)) }),
-    }).port;
-  const { port: shell } = recordingPort<NodeShell>();
-  const restarted = portWith(true, ['a', 'b', 'c']);
-  const rebuilt = (policy: 'ask' | 'accept-loss', mayLive: readonly string[]) =>
-    ask(defineRebuildActor(restarted, shell), { endpoints: [node], policy, mayLive });
-  assert.partialDeepStrictEqual(await rebuilt('accept-loss', ['a']), { kind: 'forced', taskId: 'a' });
-  assert.partialDeepStrictEqual(await rebuilt('accept-loss', ['a', 'b']), { kind: 'unchanged' });
-  assert.partialDeepStrictEqual(await rebuilt('ask', ['a']), { kind: 'unconfirmed' });
-  for (const taskId of [null, 'a'])
-    assert.partialDeepStrictEqual(await ask(defineRecoverActor(restarted, shell), { endpoints: [node], taskId }), { kind: 'forced' });
-  await assert.rejects(ask(defineRecoverActor(portWith(false, ['a']), shell), { endpoints: [node], taskId: null }), /no voting member/);
-});
-
-test('a failed recovery is resumed in preference to a responding voter, but not while another is unfinished', async () => {
-  const nodes = ['a', 'b'].map((taskId, k) => ({ taskId, address: `10.0.0.${k + 1}` }));
-  let statuses = [status('b', '0')];
-  const { port } = recordingPort<EtcdCluster>({ statuses: () => Promise.resolve(statuses) });
-  const { port: shell } = recordingPort<NodeShell>({
-    hasFailedRebuild: ({ taskId }: { taskId: string }) => Promise.resolve(taskId === 'a'),
-    rebuildEtcd: ({ taskId }: { taskId: string }) => (taskId === 'a' ? Promise.resolve('7') : Promise.reject(new Error('too slow'))),
-  });
-  const actor = defineRecoverActor(port, shell);
-  assert.partialDeepStrictEqual(await ask(actor, { endpoints: nodes, taskId: null }), { taskId: 'a' });
-  await assert.rejects(ask(actor, { endpoints: nodes, taskId: 'b' }), /too slow/);
-  statuses = [];
-  await assert.rejects(ask(actor, { endpoints: nodes, taskId: null }), /recovery of b is unfinished/);
-});
-
-test('members without a first leader are given up only if too few are left to elect one, and no other may be running', async () => {
-  const nodes = ['a', 'b'].map((taskId, k) => ({ taskId, address: `10.0.0.${k + 1}` }));
-  const rebuilt = (initial: readonly string[], unjoined: readonly string[]): Promise<unknown> => {
-    const { port } = recordingPort<EtcdCluster>({
-      members: () => Promise.reject(new Error('no leader')),
-      statuses: () => Promise.resolve([]),
-      peerView: ({ taskId }: { taskId: string }) =>
-        Promise.resolve(unjoined.includes(taskId) ? { taskId, hasJoined: false, members: initial.map((name, k) => voter(name, k)) } : null),
-    });
-    const input = { endpoints: nodes, policy: 'auto', mayLive: ['a', 'b'] } as const;
-    return ask(defineRebuildActor(port, recordingPort<NodeShell>().port), input) as Promise<unknown>;
-  };
-  assert.deepEqual(await rebuilt(['a', 'b', 'c', 'd', 'e'], ['a', 'b']), { kind: 'voteless', taskIds: ['a', 'b'] });
-  await assert.rejects(rebuilt(['a', 'b', 'c', 'd', 'e'], ['a']), /possibly still running/);
-  await assert.rejects(rebuilt(['a', 'b', 'c'], ['a', 'b']), /possibly still running/);
+  assert.deepEqual(await sight(2), [false, status('a', '0'), view, undefined]);
+  assert.deepEqual(await sight(Number.POSITIVE_INFINITY), [false, undefined, view, undefined]);
 });

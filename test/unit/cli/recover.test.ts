@@ -51,7 +51,12 @@ test('the dry run names the survivor, its revision, the age of the snapshot and 
 });
 
 test('the dry run does not attribute the best revision to another survivor', async () => {
-  assert.match(await dryRun(withSurvivor, { from: 'ops-2' }), /from ops-2 on host2\. /);
+  assert.match(await dryRun(withSurvivor, { from: 'ops-2' }), /from ops-2 on host2\. .*\nops-1 may have later writes/);
+});
+
+test('the dry run names the members that may be ahead of the survivor', async () => {
+  assert.match(await dryRun({ ...withSurvivor, possiblyAhead: ['task-2'] }), /\nops-2 may have later writes.*--from/);
+  assert.doesNotMatch(await dryRun(withSurvivor), /later writes/);
 });
 
 test('without a survivor, the dry run says that the snapshot is used', async () => {

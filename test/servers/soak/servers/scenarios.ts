@@ -4,6 +4,7 @@ import { describeExperience } from '../../hosts/site/user.ts';
 import { addAndRemoveHost, interruptedSwap, operatorCommands, redeploy, replaceHost, upgrade } from './changes.ts';
 import { debianPackages, egress } from './environment.ts';
 import { certificateRenewal, gatewayFaults, loadBalancer, lostData, unsyncedWrites } from './infrastructure.ts';
+import { lastCopy } from './last-copy.ts';
 import { mixedFaults, storageFaults } from './mixed-faults.ts';
 import { allHosts, delayed, eachHost, jobs, partition } from './outages.ts';
 import type { Scenario, Stage } from './scenario.ts';
@@ -12,6 +13,7 @@ import { killedLeaders, lockedDeploy, staleReads } from './storage.ts';
 export const scenarios: ReadonlyMap<string, Scenario> = new Map([
   ['each-host', eachHost],
   ['all-hosts', allHosts],
+  ['last-copy', lastCopy],
   ['partition', partition],
   ['delay', delayed],
   ['operator', operatorCommands],

@@ -1,0 +1,105 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { adviceFor, quorumLossOf } from '../../../../src/domain/etcd/quorum-advice.ts';
+import { planRecovery, type Sighting } from '../../../../src/domain/etcd/recovery-plan.ts';
+
+const voters = (names: string) => [...names].map((name) => ({ id: name, name, peerUrls: [], isLearner: false }));
+const view = { hasJoined: true, members: voters('abcde'), clusterId: 'old' };
+const responding = (taskId: string, index: number, more = {}): Sighting => ({
+  taskId,
+  view,
+  status: { taskId, memberId: taskId, leaderId: '0', raftTerm: '2', isLearner: false, raftIndex: `${index}`, revision: `${index}0`, clusterId: 'old', ...more },
+});
+const learner = (taskId: string): Sighting => responding(taskId, 9, { isLearner: true });
+const restarted = (taskId: string): Sighting => ({ taskId, view });
+const unjoined = (taskId: string, members: string): Sighting => ({ taskId, view: { hasJoined: false, members: voters(members) } });
+
+/** Each letter of `mayLive` is a member on its own host. */
+const situationOf = (mayLive: string, { policy = 'accept-loss', gone = '', listed = [] } = {}) => ({
+  members: [...mayLive].map((taskId) => ({ taskId, hostname: `host-${taskId}`, isMarkedGone: gone.includes(taskId) })),
+  listed,
+  policy,
+});
+function plan(mayLive: string, sightings: Sighting[], { confirmation = null, chosen = null, hasQuorum = false, ...options } = {}) {
+  return planRecovery(situationOf(mayLive, options), { hasQuorum, sightings, chosen }, confirmation);
+}
+const kindOf = (...args: Parameters<typeof plan>): string => plan(...args).step.kind;
+const confirmation = { taskId: null };
+
+test('the survivor is the most up-to-date living voter, and only other hosts with an unresponsive member must stay off', () => {
+  const situation = situationOf('abce');
+  situation.members[3].hostname = 'host-b';
+  const sightings = [responding('a', 9), responding('b', 10), responding('d', 11)];
+  assert.partialDeepStrictEqual(planRecovery(situation, { hasQuorum: false, sightings, chosen: null }), { survivor: 'b', revision: '100' });
+  assert.deepEqual(planRecovery(situation, { hasQuorum: false, sightings, chosen: null }).hostsToKeepOff, ['host-c']);
+});
+
+test('without an operator, a new cluster is forced only if the majority is dead and unresponsive, and the policy allows it', () => {
+  const left = [responding('a', 7), responding('b', 8)];
+  assert.deepEqual(plan('ab', left).step, { kind: 'force', survivor: { taskId: 'b', clusterId: 'old' } });
+  assert.equal(kindOf('abc', left), 'wait');
+  assert.equal(kindOf('ab', left, { hasQuorum: true }), 'wait');
+  assert.equal(kindOf('ab', left, { policy: 'ask' }), 'confirm');
+  const kinds = ['unused', 'used', undefined].map((usage) => kindOf('a', [{ ...left[0], usage }], { policy: 'auto' }));
+  assert.deepEqual(kinds, ['force', 'confirm', 'confirm']);
+  assert.equal(kindOf('abc', left, { policy: 'ask', confirmation }), 'force');
+});
+
+test('a learner is no survivor, and is given up only if no other member may be running', () => {
+  assert.deepEqual(plan('a', [learner('a')]), { survivor: null, hostsToKeepOff: [], possiblyAhead: ['a'], step: { kind: 'discard', taskIds: ['a'] } });
+  assert.equal(kindOf('a', [learner('a')], { policy: 'auto' }), 'confirm');
+  assert.equal(kindOf('ab', [learner('a')], { gone: 'b' }), 'wait');
+  assert.equal(kindOf('ab', [learner('a')], { confirmation }), 'refuse');
+  assert.equal(kindOf('ab', [learner('a')], { confirmation, gone: 'b' }), 'discard');
+});
+
+test('naming a learner or an unresponsive member does not select another', () => {
+  for (const taskId of 'bcz') assert.equal(kindOf('abc', [responding('a', 1), learner('b')], { confirmation: { taskId } }), 'refuse');
+});
+
+test('a voter whose etcd has restarted or is down is a survivor, and counts as possibly ahead of one that responds', () => {
+  for (const seen of [restarted('a'), { taskId: 'a', local: 'present' }]) {
+    assert.partialDeepStrictEqual(plan('a', [seen], { listed: voters('abc') }), { survivor: 'a', step: { kind: 'force' } });
+    assert.equal(kindOf('abc', [seen], { listed: voters('abc') }), 'wait');
+    const { survivor, possiblyAhead, hostsToKeepOff } = plan('ab', [seen, responding('b', 1)]);
+    assert.deepEqual([survivor, possiblyAhead, hostsToKeepOff], ['b', ['a'], []]);
+  }
+});
+
+test('members without a first leader are given up only if too few are left to elect one, and no other may be running', () => {
+  const both = (members: string) => [unjoined('a', members), unjoined('b', members)];
+  assert.deepEqual(plan('ab', both('abcde'), { policy: 'auto' }).step, { kind: 'discard', taskIds: ['a', 'b'] });
+  assert.equal(kindOf('ab', both('abcde'), { policy: 'ask' }), 'confirm');
+  assert.equal(kindOf('ab', [unjoined('a', 'abcde')]), 'wait');
+  assert.equal(kindOf('ab', both('abc')), 'wait');
+  assert.equal(kindOf('a', [unjoined('a', 'a')], { confirmation }), 'refuse', 'it has been recovered, and has no leader yet');
+});
+
+test('a failed recovery is resumed under any policy, unless an operator has chosen another survivor since', () => {
+  const sightings = [{ taskId: 'a', local: 'failed' }, responding('b', 8)];
+  assert.partialDeepStrictEqual(plan('ab', sightings, { policy: 'ask' }), { survivor: 'a', step: { kind: 'force' } });
+  assert.equal(plan('ab', sightings, { confirmation: { taskId: 'b' } }).step.survivor.taskId, 'b');
+  assert.equal(plan('ab', sightings, { chosen: { taskId: 'b', clusterId: 'old' } }).survivor, 'b');
+});
+
+test('the stored survivor is given up only if it is dead, or if it is unreachable and an operator confirms', () => {
+  const chosen = { taskId: 'a', clusterId: 'old' };
+  const b = responding('b', 8);
+  assert.equal(plan('ab', [responding('a', 7), b], { chosen }).survivor, 'a');
+  assert.equal(plan('ab', [{ taskId: 'a', local: 'present' }, b], { chosen, confirmation }).survivor, 'a');
+  assert.equal(kindOf('ab', [b], { chosen }), 'confirm');
+  assert.partialDeepStrictEqual(plan('ab', [b], { chosen, confirmation }), { hostsToKeepOff: ['host-a'], step: { kind: 'force' } });
+  assert.equal(kindOf('b', [b], { chosen }), 'force');
+});
+
+test('a completed recovery does not bind the next one, and the abandoned cluster does not compete in it', () => {
+  const recovered = (taskId: string, index: number) => responding(taskId, index, { clusterId: 'new', revision: '9000' });
+  const sightings = [recovered('a', 2), recovered('c', 3), responding('b', 80)];
+  for (const chosen of [null, { taskId: 'a', clusterId: 'old' }]) assert.equal(plan('abc', sightings, { chosen }).survivor, 'c');
+});
+
+test('before the first survey, no host is to be marked gone', () => {
+  const loss = quorumLossOf(situationOf('ab'), null, []);
+  assert.deepEqual([loss.isProvisional, loss.hostsToKeepOff, adviceFor(loss).markGone], [true, [], []]);
+  assert.equal(quorumLossOf(situationOf('ab'), null, [responding('a', 1).status]).survivor, 'a');
+});
