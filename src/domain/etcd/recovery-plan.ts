@@ -55,7 +55,7 @@ export type RecoveryStep =
   | { readonly kind: 'force'; readonly survivor: ChosenSurvivor }
   /** No voter is left. These members are killed, so that a new cluster can start from the newest snapshot. */
   | { readonly kind: 'discard'; readonly taskIds: readonly string[] }
-  /** Nothing may be done yet. `confirm`: the majority is dead, and an operator must accept the loss. `refuse`: a confirmation is void. */
+  /** `wait`: a majority may exist. `confirm`: an operator must accept the loss. `refuse`: nothing can be recovered from at present. */
   | { readonly kind: 'wait' | 'confirm' | 'refuse'; readonly why: string };
 
 export interface RecoveryPlan {
@@ -81,7 +81,6 @@ export function planRecovery(situation: Situation, survey: RecoverySurvey, confi
   const hosts = new Set(all.filter(isMissing).flatMap((seen) => hostOf(seen) ?? []));
   const step = (): RecoveryStep => {
     if (survey.hasQuorum) return { kind: 'wait', why: 'a majority of the members responds' };
-    const refuse = (why: string): RecoveryStep => ({ kind: confirmation === null ? 'wait' : 'refuse', why });
     const busy = all.find((seen) => seen !== source && seen.local === 'recovering' && hasBegun(seen));
     if (busy !== undefined) return refuse(`the recovery of ${busy.taskId} is unfinished; wait, or kill that container`);
     if (source !== undefined) return (confirmation === null && obstacleTo(source, all, situation, survey.chosen)) || forceFrom(source);
@@ -104,6 +103,7 @@ export function planRecovery(situation: Situation, survey: RecoverySurvey, confi
   };
 }
 
+const refuse = (why: string): RecoveryStep => ({ kind: 'refuse', why });
 const idsOf = (members: readonly { readonly taskId: string }[]): readonly string[] => members.map(({ taskId }) => taskId);
 const clusterOf = ({ status, view }: Sighting): string | null => status?.clusterId ?? view?.clusterId ?? null;
 const forceFrom = (source: Sighting): RecoveryStep => ({

@@ -26,8 +26,9 @@ export const etcdActions = {
   forgetSurvey: cluster.assign({ survey: null }),
 
   /** Reports why the plan allowed no recovery. */
-  reportDeferral: enqueueWith(({ enqueue }, { step }: RecoveryOutput) => {
-    const codes = { wait: 'quorum.force_deferred', confirm: 'quorum.confirmation_needed', refuse: 'quorum.recovery_failed' } as const;
+  reportDeferral: enqueueWith(({ enqueue }, { step, isConfirmed }: RecoveryOutput) => {
+    const refuse = isConfirmed ? 'quorum.recovery_failed' : 'quorum.force_failed';
+    const codes = { wait: 'quorum.force_deferred', confirm: 'quorum.confirmation_needed', refuse } as const;
     if (step !== null && 'why' in step) enqueue.emit(reported(createEvent(codes[step.kind], { reason: step.why })));
   }),
 

@@ -30,6 +30,7 @@ export interface RecoveryOutput {
   /** The step that was taken, or that is left to the parent; `null` after a failure, which has been reported. */
   readonly step: RecoveryStep | null;
   readonly survey: RecoverySurvey | null;
+  readonly isConfirmed: boolean;
 }
 
 type RecoveryContext = RecoveryInput & { survey: RecoverySurvey | null; plan: RecoveryPlan | null };
@@ -73,7 +74,7 @@ export const recoveryMachine = setup({
   id: 'recovery',
   context: ({ input }) => ({ ...input, survey: null, plan: null }),
   initial: 'surveyingMembers',
-  output: ({ context: { plan, survey } }) => ({ step: plan?.step ?? null, survey }),
+  output: ({ context: { plan, survey, confirmation } }) => ({ step: plan?.step ?? null, survey, isConfirmed: confirmation !== null }),
   states: {
     surveyingMembers: {
       meta: waiting('the remaining etcd members and their containers to respond', advice.container),

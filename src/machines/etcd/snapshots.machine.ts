@@ -126,7 +126,10 @@ export const snapshotsMachine = setup({
       },
       after: { snapshotMs: 'retryingList' },
     },
-    retryingList: { ...retryState('awaitingContainers', listingLabel, 'snapshotRetryMs'), always: startQueued },
+    retryingList: {
+      ...retryState('awaitingContainers', listingLabel, 'snapshotRetryMs'),
+      always: [startQueued, { guard: 'isListOutdated', target: 'awaitingContainers' }],
+    },
     upToDate: {
       meta: stable(),
       entry: 'clearFileToRestore',

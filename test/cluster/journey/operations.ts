@@ -14,7 +14,7 @@ import { asUser, docker, eventually, idOf, members, succeeds } from '../rig/life
 import { assertRecoveredFrom, endEtcd, killEtcd, loseQuorum } from '../rig/lifecycle/last-copy.ts';
 import { fileOperationTests } from '../rig/operations/file-operations.ts';
 import { jobTests } from '../rig/operations/jobs.ts';
-import { listen, name, regent } from '../rig/test-cluster.ts';
+import { listen, regent } from '../rig/test-cluster.ts';
 import { assertDataKept, assertNoRequestFails, folderOwner, notebookFolder, openJupyter } from './cluster.ts';
 
 export function scheduledJobTests(): void {

@@ -10,7 +10,7 @@ import { removeCluster, startCluster } from './test-cluster.ts';
 before(() => startCluster(['--standby', 'cold']));
 after(removeCluster);
 
-test('a container exits with its etcd while the others have a quorum, whether it leads or follows', async () => {
+test('a container exits with its etcd while the others have a quorum, whether it leads or follows', { timeout: 120_000 }, async () => {
   for (const index of [0, 1]) {
     const id = idOf((await members())[index]);
     const exit = docker('wait', id);

@@ -407,8 +407,8 @@ export const mutants: readonly Mutant[] = [
     'cluster/context',
     'size-forgotten',
     'a daemon that takes over does not know how many containers an operator has ordered',
-    'return commands.size === null ? before :',
-    'return commands.size !== null || commands.size === null ? before :',
+    'if (commands.size === null) return before;',
+    'if (commands.size !== null || commands.size === null) return before;',
   ),
   part(
     'cluster/maintenance.actions',

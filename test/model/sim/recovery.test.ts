@@ -43,7 +43,7 @@ for (const [what, fail] of [
   ['dies', (world, taskId) => world.containers.killEtcd(taskId)],
   ['dies until it is no longer restarted', (world, taskId) => Array.from({ length: 9 }, () => world.containers.killEtcd(taskId))],
   ['is restarted', (world, taskId) => world.etcd.restart(taskId)],
-])
+] as const)
   test(`if the last member's etcd ${what}, the advice and the recovery name that member`, async () => {
     const world = await usedWorld();
     const [survivor, ...others] = tasksOf(world);
@@ -82,6 +82,8 @@ for (const onQuorumLoss of ['accept-loss', 'auto', 'ask'])
     followAdvice(world);
     await reach(world, () => world.etcd.unfinished.size > 0);
     const [source] = world.etcd.unfinished;
+    const { children } = world.daemons.actorOf(world.daemonPlace).getSnapshot();
+    assert.equal(children.recovery.getSnapshot().value, 'forcingNewCluster', 'the inspector shows the children of the cluster chart');
     world.killDaemon();
     world.restartDaemon();
     await assertKept(world, source);

@@ -245,6 +245,7 @@ function novelty(run: Run): readonly string[] {
     // A drain needs a healthy cluster, which takes many events to reach. Each step towards it counts as new, so that the search continues.
     `${well} of what is well, Jupyter ${serves}, drained: ${context.commands.drained.join()}${hasSharedAgent(context.reports) ? ', crowded' : ''}`,
     `${context.size} containers, to be ${context.commands.size}`,
+    `to grow ${(context.commands.size ?? 0) > context.size}, published ${Object.keys(context.published).length > 0}, led ${context.leader !== null}`,
     `overloaded ${context.isOverloaded}, ${leaves.find((leaf) => leaf.includes('leadership'))}, ${facts[0]}, ${mayLive(context).length > 1}`,
     `slow ${mayBeSlow(context, a)}, can lose the first ${canLose(context.listed, aliveIn(context), [a])}, ${facts[1]}`,
     // The maintenance region depends on the reports and not on other regions, so it is not paired with them.
@@ -420,6 +421,11 @@ describeStatechart(clusterMachine.provide({ delays: { overloadGraceMs } }) as un
       const sizeIn = ({ context }: { context: unknown }): number | null => (context as ClusterContext).commands.size;
       if (isEvent(step, 'cluster.scale') && sizeIn(step.to) !== sizeIn(step.from))
         assert.notDeepEqual((step.from.context as ClusterContext).published, {});
+    },
+    'a scale-up restarts the child actors only while etcd has formed and has a leader': () => (step) => {
+      const { commands, size, published, leader } = contextOf(step);
+      if (!step.from.matches('managing') || !step.to.matches('loading') || (commands.size ?? 0) <= size) return;
+      assert.ok(leader !== null && Object.keys(published).length > 0);
     },
     'an agent is released to Mesos only when none of its containers may be running': () => (step) => {
       const freed = sentOf(step, 'agents.release');

@@ -14,7 +14,8 @@ export const lastCopy: Scenario = {
       const [survivor, ...others] = (await cluster.healthy()).containers;
       const docker = (agent: string | null, args: string) =>
         (site.servers.find(({ name }) => name === agent) ?? assert.fail(`no server ${agent}`)).host.sh(
-`docker -H unix://${hostPaths(cluster.name).run}/docker.sock ${args}`);
+          `docker -H unix://${hostPaths(cluster.name).run}/docker.sock ${args}`,
+        );
       await Promise.all(others.map(({ agent, containerId }) => docker(agent, `kill ${containerId}`)));
       const readLoss = async () => (await cluster.activeDaemon())?.status.quorumLoss;
       await until('the daemon asks', async () => (await readLoss())?.revision, 120_000, 500);

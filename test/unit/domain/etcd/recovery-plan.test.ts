@@ -3,12 +3,22 @@ import { test } from 'node:test';
 import { adviceFor, quorumLossOf } from '../../../../src/domain/etcd/quorum-advice.ts';
 import { planRecovery, type Sighting } from '../../../../src/domain/etcd/recovery-plan.ts';
 
-const voters = (names: string) => [...names].map((name) => ({ id: name, name, peerUrls: [], isLearner: false }));
+const voters = (names: string) => names.split('').map((name) => ({ id: name, name, peerUrls: [], isLearner: false }));
 const view = { hasJoined: true, members: voters('abcde'), clusterId: 'old' };
 const responding = (taskId: string, index: number, more = {}): Sighting => ({
   taskId,
   view,
-  status: { taskId, memberId: taskId, leaderId: '0', raftTerm: '2', isLearner: false, raftIndex: `${index}`, revision: `${index}0`, clusterId: 'old', ...more },
+  status: {
+    taskId,
+    memberId: taskId,
+    leaderId: '0',
+    raftTerm: '2',
+    isLearner: false,
+    raftIndex: `${index}`,
+    revision: `${index}0`,
+    clusterId: 'old',
+    ...more,
+  },
 });
 const learner = (taskId: string): Sighting => responding(taskId, 9, { isLearner: true });
 const restarted = (taskId: string): Sighting => ({ taskId, view });
@@ -16,7 +26,7 @@ const unjoined = (taskId: string, members: string): Sighting => ({ taskId, view:
 
 /** Each letter of `mayLive` is a member on its own host. */
 const situationOf = (mayLive: string, { policy = 'accept-loss', gone = '', listed = [] } = {}) => ({
-  members: [...mayLive].map((taskId) => ({ taskId, hostname: `host-${taskId}`, isMarkedGone: gone.includes(taskId) })),
+  members: mayLive.split('').map((taskId) => ({ taskId, hostname: `host-${taskId}`, isMarkedGone: gone.includes(taskId) })),
   listed,
   policy,
 });
@@ -46,9 +56,14 @@ test('without an operator, a new cluster is forced only if the majority is dead 
 });
 
 test('a learner is no survivor, and is given up only if no other member may be running', () => {
-  assert.deepEqual(plan('a', [learner('a')]), { survivor: null, hostsToKeepOff: [], possiblyAhead: ['a'], step: { kind: 'discard', taskIds: ['a'] } });
+  assert.deepEqual(plan('a', [learner('a')]), {
+    survivor: null,
+    hostsToKeepOff: [],
+    possiblyAhead: ['a'],
+    step: { kind: 'discard', taskIds: ['a'] },
+  });
   assert.equal(kindOf('a', [learner('a')], { policy: 'auto' }), 'confirm');
-  assert.equal(kindOf('ab', [learner('a')], { gone: 'b' }), 'wait');
+  assert.equal(kindOf('ab', [learner('a')], { gone: 'b' }), 'refuse');
   assert.equal(kindOf('ab', [learner('a')], { confirmation }), 'refuse');
   assert.equal(kindOf('ab', [learner('a')], { confirmation, gone: 'b' }), 'discard');
 });
@@ -70,8 +85,8 @@ test('members without a first leader are given up only if too few are left to el
   const both = (members: string) => [unjoined('a', members), unjoined('b', members)];
   assert.deepEqual(plan('ab', both('abcde'), { policy: 'auto' }).step, { kind: 'discard', taskIds: ['a', 'b'] });
   assert.equal(kindOf('ab', both('abcde'), { policy: 'ask' }), 'confirm');
-  assert.equal(kindOf('ab', [unjoined('a', 'abcde')]), 'wait');
-  assert.equal(kindOf('ab', both('abc')), 'wait');
+  assert.equal(kindOf('ab', [unjoined('a', 'abcde')]), 'refuse');
+  assert.equal(kindOf('ab', both('abc')), 'refuse');
   assert.equal(kindOf('a', [unjoined('a', 'a')], { confirmation }), 'refuse', 'it has been recovered, and has no leader yet');
 });
 
