@@ -81,19 +81,23 @@ export function rosterUpdates(context: ClusterContext): readonly Update[] {
   return when(!isSameRoster(event.roster, context.roster), ['failover', event], ['roster', event], ['jobs', event]);
 }
 
+export function watchUpdates(context: ClusterContext): readonly Update[] {
+  const endpoints = etcdEndpoints(context.reports);
+  return when(endpoints.length > 0, ['leaderWatch', { type: 'members.changed', endpoints, voters: votersOf(context) }]);
+}
+
 function etcdUpdates(context: ClusterContext): readonly Update[] {
   const { reports, healthy, leader, listed } = context;
   const formed = isFormed(context);
   const wanted = wantedMembers(reports, healthy, formed);
   const spared = sparedMembers(reports, healthy, context.isOverloaded);
-  const endpoints = etcdEndpoints(reports);
   const nodes = presentNodes(reports, healthy);
   // The other members may lack acknowledged writes.
   const healthyFirst = nodes.toSorted((a, b) => Number(healthy.includes(b.taskId)) - Number(healthy.includes(a.taskId)));
   const voters = listed.flatMap(({ name, isLearner }) => (isLearner ? [] : [name]));
   return [
     ['membership', { type: 'members.wanted', wanted, spared, endpoints: etcdEndpoints(reports, leader?.taskId), formed }],
-    ...when(endpoints.length > 0, ['leaderWatch', { type: 'members.changed', endpoints, voters: votersOf(context) }]),
+    ...watchUpdates(context),
     ['storage', { type: 'nodes.changed', nodes }],
     ['snapshots', { type: 'nodes.changed', nodes: healthyFirst }],
     ['snapshots', { type: 'etcd.observed', healthy, voters, isSeeding: isSeeding(reports, healthy, listed) }],

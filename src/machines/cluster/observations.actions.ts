@@ -9,6 +9,7 @@ import {
   rolloutUpdates,
   rosterOf,
   rosterUpdates,
+  watchUpdates,
   type Update,
 } from './child-updates.ts';
 import { containerId, interruptedBootstrapMembers, isFormed, type ClusterContext, type On } from './context.ts';
@@ -59,6 +60,8 @@ export const observationActions = {
   noteListed: enqueueWith((args, { listed }: On<'members.listed'>) => {
     // The membership chart answers each update with another list.
     if (JSON.stringify(listed) !== JSON.stringify(args.context.listed)) updateChildren(args, { listed });
+    // A leader whose etcd has died is no longer polled, but it may have restarted.
+    else if (args.context.leader === null) send(args, watchUpdates(args.context));
     for (const { slot, taskId, phase, address } of Object.values(args.context.reports)) {
       const isListed = address !== null && listed.some((member) => isMemberOf(member, { taskId, address }));
       if (!isListed && (phase === 'outOfReach' || phase === 'abandoned')) send(args, [[containerId(slot), { type: 'member.removed' }]]);

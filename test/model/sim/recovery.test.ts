@@ -206,3 +206,17 @@ for (const isDaemonReplaced of [false, true])
     assert.deepEqual(tasksOf(world).slice(0, 5), initial);
     world.end();
   });
+
+test('a recovered member whose etcd dies before the daemon has seen it lead is polled again', async () => {
+  const world = await usedWorld({ size: 5, onQuorumLoss: 'ask' });
+  const source = world.leader;
+  const kept = [source, tasksOf(world).find((taskId) => taskId !== source)];
+  for (const taskId of tasksOf(world)) if (!kept.includes(taskId)) world.kill(taskId);
+  await reach(world, () => readQuorumLoss(world) !== undefined);
+  world.daemons.order(world.daemonPlace, { type: 'etcd.recover', taskId: source });
+  const daemon = world.daemons.actorOf(world.daemonPlace);
+  await reach(world, () => daemon.getSnapshot().context.listed.length === 1);
+  daemon.send({ type: 'container.died', taskId: source, service: 'etcd' });
+  world.etcd.restart(source);
+  await assertKept(world, source);
+});
