@@ -19,11 +19,17 @@ export function defineRecoveryActors({ etcd, shell, store }: Pick<Ports, 'etcd' 
     }
   }
 
-  /** A member serves no client until its process has had a leader, but it answers on its peer port. */
+  /**
+   * A member serves no client until its process has had a leader, but it answers on its peer port. While it replays its log, it lists the
+   * members of the past there, and may seem never to have joined. That answer counts only if it is the same before and after the polls.
+   */
   async function askEtcd(node: ReachableNode): Promise<Partial<Sighting>> {
+    const before = etcd.peerView(node);
     const status = await statusOf(node);
     const members = status && (await etcd.membersKnownTo(node).catch(unanswered));
-    return { status, view: members === undefined ? ((await etcd.peerView(node)) ?? undefined) : { hasJoined: true, members } };
+    if (members !== undefined) return { status, view: { hasJoined: true, members } };
+    const view = (await before) && (await etcd.peerView(node));
+    return { status, view: view !== null && JSON.stringify(view) === JSON.stringify(await before) ? view : undefined };
   }
 
   async function askContainer(node: ReachableNode, needsUsage: boolean, signal: AbortSignal): Promise<Partial<Sighting>> {
