@@ -74,7 +74,7 @@ async function awaitStatesOf(released: { state: string; containers: readonly { s
 export function quorumLossTests(): void {
   test('after the loss of two containers and a crash of the last etcd, the cluster waits for `recover`, and then has its data', async () => {
     await awaitStatesOf(releasedHealthy);
-    const loss = await loseQuorum('kept');
+    const loss = await loseQuorum('kept', 2);
     await awaitStatesOf(releasedLoss);
     await endEtcd(loss.survivor, killEtcd);
     await assertRecoveredFrom(loss, 'kept');

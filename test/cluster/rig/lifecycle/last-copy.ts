@@ -8,11 +8,12 @@ import { asRoot, asUser, docker, eventually, exec, idOf, members, read, succeeds
 export const killEtcd = 'kill -KILL $(cat /etc/service/etcd/supervise/pid)';
 export const restartEtcd = '/usr/lib/regent/restart-etcd';
 
-/** Writes a key that is in no snapshot, kills two containers, and waits until Regent asks. Resolves to the third. */
-export async function loseQuorum(value: string): Promise<{ survivor: ContainerStatus; killed: string[] }> {
+/** Writes a key that is in no snapshot, kills two containers, and waits until Regent asks. `rank` 0 spares the leader. */
+export async function loseQuorum(value: string, rank = 0): Promise<{ survivor: ContainerStatus; killed: string[] }> {
   await asUser(`etcdctl put last-copy ${value}`);
-  const [survivor, ...others] = await members();
-  const killed = others.map(idOf);
+  const all = await members();
+  const survivor = all[rank];
+  const killed = all.toSpliced(rank, 1).map(idOf);
   await succeeds(docker('kill', ...killed));
   await eventually('the quorum is lost', async () => (await readStatusOf(name)).state.includes('quorumLost'));
   return { survivor, killed };
