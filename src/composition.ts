@@ -71,6 +71,7 @@ import type { JobStore } from './ports/job-store.ts';
 import type { Ports } from './ports/ports.ts';
 
 export { isHostOverloaded } from './machines/monitoring/overload.ts';
+export { shownQuorumLoss } from './machines/cluster/quorum-loss.ts';
 export { createDiskGuard, diskCheckEveryMs } from './machines/cluster/disk-guard.ts';
 
 export interface CompositionOptions {

@@ -1,7 +1,7 @@
 /** A simulated operator who follows the advice that `status` prints after a quorum loss, and never restarts a daemon. */
 import { quorum } from '../domain/etcd/membership.ts';
 import { adviceFor, type QuorumLoss } from '../domain/etcd/quorum-advice.ts';
-import { shownQuorumLoss } from '../machines/cluster/quorum-loss.ts';
+import { shownQuorumLoss } from '../composition.ts';
 import { stopTasksOn, tasksOn } from './faults/hosts.ts';
 import { quiet } from './virtual-clock.ts';
 import type { SimWorld } from './world.ts';
