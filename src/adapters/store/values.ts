@@ -112,7 +112,10 @@ export const parseRollout: Parser<Rollout> = (value) =>
     : undefined;
 
 export const parseSurvivor: Parser<ChosenSurvivor> = (value) =>
-  isRecord(value) && isName(value['taskId']) && (value['clusterId'] === null || isName(value['clusterId']))
+  isRecord(value) &&
+  isName(value['taskId']) &&
+  (value['clusterId'] === null || isName(value['clusterId'])) &&
+  (value['raftTerm'] === undefined || (isText(value['raftTerm']) && /^\d+$/.test(value['raftTerm'])))
     ? (value as unknown as ChosenSurvivor)
     : undefined;
 

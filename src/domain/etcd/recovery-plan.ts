@@ -24,10 +24,12 @@ export interface Sighting {
   readonly usage?: EtcdUsage | undefined;
 }
 
-/** The survivor that was last chosen, and the etcd cluster that it was to leave. The id is `null` if its etcd did not respond. */
+/** The survivor that was last chosen, and the etcd cluster that it was to leave. The id is `null` if no member named it. */
 export interface ChosenSurvivor {
   readonly taskId: string;
   readonly clusterId: string | null;
+  /** Its Raft term in that cluster, if it reported one. */
+  readonly raftTerm?: string;
 }
 
 /** The result of polling the members and the store. */
@@ -76,14 +78,16 @@ export function planRecovery(situation: Situation, survey: RecoverySurvey, confi
   const all = situation.members.map(({ taskId }) => survey.sightings.find((seen) => seen.taskId === taskId) ?? { taskId });
   const voters = all.filter((seen) => !isMissing(seen) && !isEmpty(seen) && !isLearner(seen, situation.listed));
   const named = confirmation?.taskId ?? null;
-  const source = named === null ? bestOf(eligible(voters, all, survey.chosen)) : voters.find(({ taskId }) => taskId === named);
+  const chosen = isObsolete(survey.chosen, all) ? null : survey.chosen;
+  const source = named === null ? bestOf(eligible(voters, all, chosen), chosen) : voters.find(({ taskId }) => taskId === named);
   const hostOf = (seen?: Sighting): string | null => situation.members.find(({ taskId }) => taskId === seen?.taskId)?.hostname ?? null;
   const hosts = new Set(all.filter(isMissing).flatMap((seen) => hostOf(seen) ?? []));
   const step = (): RecoveryStep => {
     if (survey.hasQuorum) return { kind: 'wait', why: 'a majority of the members responds' };
     const busy = all.find((seen) => seen !== source && seen.local === 'recovering' && hasBegun(seen));
     if (busy !== undefined) return refuse(`the recovery of ${busy.taskId} is unfinished; wait, or kill that container`);
-    if (source !== undefined) return (confirmation === null && obstacleTo(source, all, situation, survey.chosen)) || forceFrom(source);
+    if (source !== undefined)
+      return (confirmation === null && obstacleTo(source, all, situation, chosen)) || forceFrom(source, all, chosen);
     if (named !== null) return refuse(`${named} does not answer, or is not a voter`);
     if (all.some((seen) => mayElect(seen, all, situation.listed))) return refuse('the remaining members may still elect a leader');
     const unknown = situation.members.filter(({ isMarkedGone }, k) => isMissing(all[k]) && (confirmation === null || !isMarkedGone));
@@ -106,13 +110,27 @@ export function planRecovery(situation: Situation, survey: RecoverySurvey, confi
 const refuse = (why: string): RecoveryStep => ({ kind: 'refuse', why });
 const idsOf = (members: readonly { readonly taskId: string }[]): readonly string[] => members.map(({ taskId }) => taskId);
 const clusterOf = ({ status, view }: Sighting): string | null => status?.clusterId ?? view?.clusterId ?? null;
-const forceFrom = (source: Sighting): RecoveryStep => ({
-  kind: 'force',
-  survivor: { taskId: source.taskId, clusterId: clusterOf(source) },
-});
 const isMissing = (seen?: Sighting): boolean => (seen?.status ?? seen?.view ?? seen?.local) === undefined;
 /** Whether a recovery has stopped this member. One that serves clients again has completed it. */
 const hasBegun = ({ status, local }: Sighting): boolean => status === undefined && (local === 'recovering' || local === 'failed');
+
+/** Whether it is the one whose recovery is under way. Release 0.7.0 stored no survivor. */
+const isContinued = (seen: Sighting, chosen: ChosenSurvivor | null): boolean =>
+  hasBegun(seen) && (chosen === null || chosen.taskId === seen.taskId);
+
+/** A source whose etcd is down names no cluster. It leaves the one that was stored, or else that of the other members. */
+function forceFrom(source: Sighting, all: readonly Sighting[], chosen: ChosenSurvivor | null): RecoveryStep {
+  const stored = isContinued(source, chosen) ? chosen?.clusterId : null;
+  const clusterId = clusterOf(source) ?? stored ?? all.flatMap((seen) => clusterOf(seen) ?? [])[0] ?? null;
+  return { kind: 'force', survivor: { taskId: source.taskId, clusterId, ...(source.status && { raftTerm: source.status.raftTerm }) } };
+}
+
+/** Whether the choice was never carried out, and its survivor has since taken part in an election of the same cluster. */
+function isObsolete(chosen: ChosenSurvivor | null, all: readonly Sighting[]): boolean {
+  const status = all.find(({ taskId }) => taskId === chosen?.taskId)?.status;
+  if (chosen?.raftTerm === undefined || status?.clusterId !== chosen.clusterId) return false;
+  return BigInt(status.raftTerm) > BigInt(chosen.raftTerm);
+}
 
 /** Whether it is known to hold no write of a client. */
 function isEmpty(seen: Sighting): boolean {
@@ -144,13 +162,13 @@ function eligible(voters: readonly Sighting[], all: readonly Sighting[], chosen:
 const isBoundBy = (chosen: ChosenSurvivor | null, seen: Sighting): boolean => [null, chosen?.clusterId].includes(clusterOf(seen));
 
 /** A recovery that has begun goes first. A restarted voter reports no log position, and one whose etcd is down not even its role. */
-function bestOf(voters: readonly Sighting[]): Sighting | undefined {
+function bestOf(voters: readonly Sighting[], chosen: ChosenSurvivor | null): Sighting | undefined {
   const responding = voters.flatMap(({ status }) => status ?? []);
   // Raft indexes are comparable only within one cluster. A recovery raises the revision, so the newest cluster has the highest.
   const [newest] = responding.toSorted((a, b) => Number(BigInt(b.revision ?? 0) - BigInt(a.revision ?? 0)));
   const best = mostAdvanced(responding.filter(({ clusterId }) => clusterId === newest?.clusterId));
   const known = voters.find(({ taskId }) => taskId === best?.taskId);
-  return voters.find(hasBegun) ?? known ?? voters.find(({ view }) => view !== undefined) ?? voters[0];
+  return voters.find((seen) => isContinued(seen, chosen)) ?? known ?? voters.find(({ view }) => view !== undefined) ?? voters[0];
 }
 
 /** Whether the source is known to have everything that this member has. */
@@ -170,7 +188,7 @@ function obstacleTo(
   if (isChosenMissing && isBoundBy(chosen, source))
     return { kind: 'confirm', why: `a new cluster may already have been forced from ${chosen?.taskId}, which does not respond` };
   // That recovery was allowed when it began.
-  if (hasBegun(source)) return null;
+  if (isContinued(source, chosen)) return null;
   if (!isMajorityDead(source.view?.members ?? listed, idsOf(all)))
     return { kind: 'wait', why: 'a majority of the members may still be running' };
   const why = whyConfirmationIsNeeded(policy, source.usage ?? 'unknown');

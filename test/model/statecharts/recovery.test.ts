@@ -57,7 +57,9 @@ describeStatechart(recoveryMachine, {
     "the survivor is stored, with its cluster's id, before it is touched": () => (step) => {
       const taskId = forcedIn(step);
       if (taskId === undefined) return;
-      const clusterId = contextOf(step).survey.sightings.find((seen) => seen.taskId === taskId)?.view?.clusterId ?? null;
+      const { sightings, chosen } = contextOf(step).survey;
+      const isContinued = chosen?.taskId === taskId && sightings.some((seen) => seen.taskId === taskId && /recovering|failed/.test(seen.local ?? ''));
+      const clusterId = isContinued || sightings.some((seen) => seen.view?.clusterId !== undefined) ? 'old' : null;
       assert.partialDeepStrictEqual(step.answered, { slot: 'saveSurvivor', state: 'done', input: { taskId, clusterId } });
     },
     'nothing is forced or discarded while etcd has a quorum': () => (step) => {

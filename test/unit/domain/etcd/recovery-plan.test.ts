@@ -46,7 +46,7 @@ test('the survivor is the most up-to-date living voter, and only other hosts wit
 
 test('without an operator, a new cluster is forced only if the majority is dead and unresponsive, and the policy allows it', () => {
   const left = [responding('a', 7), responding('b', 8)];
-  assert.deepEqual(plan('ab', left).step, { kind: 'force', survivor: { taskId: 'b', clusterId: 'old' } });
+  assert.deepEqual(plan('ab', left).step, { kind: 'force', survivor: { taskId: 'b', clusterId: 'old', raftTerm: '2' } });
   assert.equal(kindOf('abc', left), 'wait');
   assert.equal(kindOf('ab', left, { hasQuorum: true }), 'wait');
   assert.equal(kindOf('ab', left, { policy: 'ask' }), 'confirm');
@@ -117,4 +117,33 @@ test('before the first survey, no host is to be marked gone', () => {
   const loss = quorumLossOf(situationOf('ab'), null, []);
   assert.deepEqual([loss.isProvisional, loss.hostsToKeepOff, adviceFor(loss).markGone], [true, [], []]);
   assert.equal(quorumLossOf(situationOf('ab'), null, [responding('a', 1).status]).survivor, 'a');
+});
+
+test('a continued recovery keeps the other members bound, although its survivor no longer names their cluster', () => {
+  const b = responding('b', 8);
+  for (const [local, before] of [
+    ['recovering', { taskId: 'a', clusterId: 'old' }],
+    ['failed', null],
+  ]) {
+    const chosen = plan('ab', [{ taskId: 'a', local }, b], { chosen: before }).step.survivor;
+    assert.equal(kindOf('ab', [b], { chosen }), 'confirm');
+    assert.equal(plan('ab', [{ taskId: 'a', local: 'present' }, b], { chosen }).survivor, 'a');
+  }
+});
+
+test('a failed recovery that another has superseded has no priority, and needs a confirmation', () => {
+  const options = { chosen: { taskId: 'b', clusterId: 'old' }, policy: 'ask', listed: voters('abc') };
+  const failed = { taskId: 'a', local: 'failed' };
+  const sightings = [failed, responding('c', 90, { clusterId: 'new' })];
+  assert.partialDeepStrictEqual(plan('ac', sightings, options), { survivor: 'c', step: { kind: 'confirm' } });
+  assert.equal(kindOf('a', [failed], options), 'confirm');
+});
+
+test('a choice that was never carried out ends once its cluster has elected a leader again', () => {
+  const chosen = plan('a', [responding('a', 5)]).step.survivor;
+  const later = (raftTerm: string) => [responding('a', 5, { raftTerm }), responding('b', 900, { raftTerm })];
+  assert.deepEqual(
+    ['2', '3'].map((raftTerm) => plan('ab', later(raftTerm), { chosen }).survivor),
+    ['a', 'b'],
+  );
 });
