@@ -21,6 +21,7 @@ export const etcdFiles = {
 
 /** No longer than a recovery polls a silent member anyway, so that a lost host does not delay it. */
 const probeMs = 4_000;
+const usageMs = 9_000;
 const snapshotsKept = 12;
 const python = 'python3 -ISEB /usr/lib/regent/python';
 const mib = 1024 ** 2;
@@ -53,8 +54,10 @@ export function etcdMemberCommands(pool: ConnectionPool, snapshotKey: string): E
     },
 
     async readEtcdUsage(node, signal) {
+      // `timeout` cannot end a process that waits for a hung share.
+      const deadline = AbortSignal.any([signal, AbortSignal.timeout(usageMs)]);
       const usage = (
-        await pool.run(node, 'reading the usage record of etcd', `timeout 8 ${python}/regent_etcd_usage.py; true`, signal)
+        await pool.run(node, 'reading the usage record of etcd', `timeout 8 ${python}/regent_etcd_usage.py; true`, deadline)
       ).trim();
       return usage === 'used' || usage === 'unused' ? usage : 'unknown';
     },

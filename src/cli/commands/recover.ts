@@ -1,4 +1,4 @@
-import { UsageError } from '../../domain/errors.ts';
+import { RegentError, UsageError } from '../../domain/errors.ts';
 import { describeAge } from '../../domain/events/snapshot.ts';
 import { findContainer, nameOfTask } from '../../domain/containers/find-container.ts';
 import { findSnapshot, type Snapshot } from '../../domain/etcd/snapshots.ts';
@@ -18,10 +18,7 @@ export async function recover(options: RecoverOptions, output: Output): Promise<
   const cluster = await findCluster(options);
   const { name, api } = cluster;
   cluster.requireOperatorApi();
-  const status = await api.until(
-    (now) => now.quorumLoss?.isProvisional !== true && (wanted === undefined || isListCurrent(now)),
-    countdown,
-  );
+  const status = await api.until((now) => isSurveyed(now) && (wanted === undefined || isListCurrent(now)), countdown);
   const isLost = status.state.includes('membership.quorumLost');
   const snapshot = wanted === undefined ? null : chooseSnapshot(wanted, status.snapshots);
   if (!isLost && snapshot === null) throw nothingToRecover(status);
@@ -47,6 +44,14 @@ export async function recover(options: RecoverOptions, output: Output): Promise<
   if (output.json) output.out(`${JSON.stringify({ name, did, whole, ...(advice.length > 0 && { advice }) })}\n`);
   else output.out(`${[...did, ...advice].join('\n')}\n${whole ? '' : 'The cluster is not healthy yet; see `./regent status`.\n'}`);
   return 0;
+}
+
+/** @throws if the daemon has failed to survey the members since the quorum was lost */
+function isSurveyed({ quorumLoss, decisions }: ClusterStatus): boolean {
+  if (quorumLoss?.isProvisional !== true) return true;
+  const last = decisions.findLast(({ code }) => code === 'quorum.lost' || code === 'quorum.force_failed');
+  if (last?.code === 'quorum.force_failed') throw new RegentError('REGENT_NOT_DONE', last.sentence, { next: 'Run `./regent status`.' });
+  return false;
 }
 
 /**

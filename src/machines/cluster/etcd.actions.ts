@@ -28,7 +28,7 @@ export const etcdActions = {
   /** Reports why the plan allowed no recovery. */
   reportDeferral: enqueueWith(({ enqueue }, { step, isConfirmed }: RecoveryOutput) => {
     const refuse = isConfirmed ? 'quorum.recovery_failed' : 'quorum.force_failed';
-    const codes = { wait: 'quorum.force_deferred', confirm: 'quorum.confirmation_needed', refuse } as const;
+    const codes = { wait: isConfirmed ? refuse : 'quorum.force_deferred', confirm: 'quorum.confirmation_needed', refuse } as const;
     if (step !== null && 'why' in step) enqueue.emit(reported(createEvent(codes[step.kind], { reason: step.why })));
   }),
 

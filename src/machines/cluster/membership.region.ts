@@ -111,7 +111,12 @@ export const membership = chart.createStateConfig({
       always: [recreateEtcd, { guard: 'areAllInitialMembersDead', target: 'bootstrapping', actions: reportAllMembersLost }],
       initial: 'awaitingOperator',
       states: {
-        awaitingOperator: { tags: 'awaitingRecovery', after: { probeSurvivorsEveryMs: 'probingSurvivors' } },
+        awaitingOperator: {
+          tags: 'awaitingRecovery',
+          description: 'The quorum may have returned during an attempt.',
+          always: { guard: 'isRecovered', target: '#cluster.managing.membership.repairing' },
+          after: { probeSurvivorsEveryMs: 'probingSurvivors' },
+        },
         probingSurvivors: {
           tags: 'awaitingRecovery',
           description: "Keeps the operator's advice current, and continues a recovery that has begun or that the policy allows.",
