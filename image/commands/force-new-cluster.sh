@@ -7,7 +7,9 @@ unfinished=/run/regent/rebuild-unfinished
 
 # Prints the revision if the member answers a linearizable read.
 leads() {
-  current=$(etcdctl --command-timeout=1s get /regent/serves -w fields 2>/dev/null | sed -n 's/^"Revision" : //p' | grep .) || return
+  fields=$(etcdctl --command-timeout=1s get /regent/serves -w fields 2>/dev/null)
+  current=$(sed -n 's/^"Revision" : //p' <<< "$fields" | grep .) || return
+  printf %x "$(sed -n 's/^"ClusterID" : //p' <<< "$fields")" > /run/regent/forced-cluster-id
   cat /run/regent/survivor-revision 2>/dev/null || echo "$current"
 }
 

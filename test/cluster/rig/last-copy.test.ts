@@ -31,6 +31,23 @@ for (const [what, command] of [
     await assertRecoveredFrom(loss, value);
   });
 
+test('a recovered member still exits with its etcd, once the others of its new cluster have a quorum', { timeout: 120_000 }, async () => {
+  const ids = (await members()).map(idOf);
+  const isForced = await Promise.all(ids.map((id) => asRoot('test -e /run/regent/survivor-revision && echo yes; true', id)));
+  const id = ids.find((_, k) => isForced[k].includes('yes')) ?? assert.fail('no member was recovered');
+  const check = '/usr/lib/regent/peers-have-quorum && echo yes || echo no';
+  const file = '/run/regent/forced-cluster-id';
+  assert.match(
+    await asRoot(`mv ${file} /tmp/id; echo 1 > ${file}; ${check}; mv /tmp/id ${file}`, id),
+    /no/,
+    'another cluster does not count',
+  );
+  const exit = docker('wait', id);
+  await exec('root', `sleep 1; ${killEtcd}`, id);
+  assert.equal((await exit).stdout.trim(), '70');
+  await members([id]);
+});
+
 test("the last member's etcd is restarted five times, and then stays down with its data", async () => {
   const loss = await loseQuorum('halted');
   const id = idOf(loss.survivor);
