@@ -155,6 +155,7 @@ export const daemonLeaseMachine = chart.createMachine({
                 onDone: { target: 'normal', actions: 'finishExchange' },
                 onError: 'retryingAttachment',
               },
+              after: { attachTimeout: 'retryingAttachment' },
             },
             retryingAttachment: { meta: exchangeLabel, on: { 'lease.renewed': 'attaching' } },
             normal: { meta: stable({ name: 'normal lease' }) },

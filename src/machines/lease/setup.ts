@@ -80,6 +80,8 @@ export const chart = setup({
     ...delaysOf('retryMs', 'standbyRetryMs', 'regainLeaseMs'),
     renewalOverdue: ({ context }) => Math.max(0, leaseOf(context).askedMs + everyMs(context) - context.atMs) + leaseOf(context).ttlMs / 5,
     renewalRetry: ({ context }) => everyMs(context) / 8,
+    /** Leaves time for another attempt before the outgoing lease, which is no longer renewed, expires. */
+    attachTimeout: ({ context }) => context.terms.normalMs,
     slowResponse: ({ context }) => slowMs(context),
     expiry: ({ context }) => Math.max(0, Math.min(...leasesOf(context).map(({ untilMs }) => untilMs)) - context.atMs),
   },

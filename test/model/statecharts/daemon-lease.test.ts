@@ -75,6 +75,8 @@ describeStatechart(daemonLeaseMachine, {
   // A wait for the expiry also passes the timeout of an exchange, which the loss of the lease does not report.
   tells: ({ told, taken }) => !taken[0]?.includes('.length.') && told.some(({ type }) => type === 'lease.failed' || type === 'daemon.deposed'),
   silent: {
+    'daemonLease.holding.length.attaching after attachTimeout': retried,
+    'daemonLease.holding.length.granting after slowResponse': 'the longer lease stays valid, and the next renewal tries again',
     'daemonLease.holding.length.attaching when attachLock fails': retried,
     'daemonLease.holding.length.granting after slowResponse': 'the longer lease stays valid, and the next renewal tries again',
     'daemonLease.holding.length.granting when grantLease fails': 'the longer lease stays valid, and the next renewal tries again',
