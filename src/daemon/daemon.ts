@@ -29,6 +29,7 @@ export async function runDaemon(given: GivenSettings, extraFeatures: readonly Fe
   const events = createEventLog(log);
   const activeHooks: Hook[] = [];
   const stopHooks: Hook[] = [];
+  const lastWrites: Hook[] = [];
   const runOnce = (hooks: Hook[]): Promise<unknown> =>
     Promise.all(hooks.splice(0).map((hook) => Promise.try(hook).catch((err: unknown) => log.error({ err }, 'a daemon feature failed'))));
   let etcdRestore: EtcdRestore | undefined;
@@ -68,6 +69,7 @@ export async function runDaemon(given: GivenSettings, extraFeatures: readonly Fe
     afterApply: new Set(),
     onFullDisk: new Set(),
     onActive: (hook) => void activeHooks.push(hook),
+    beforeStop: (hook) => void lastWrites.push(hook),
     onStop: (hook) => void stopHooks.push(hook),
   };
   for (const feature of [...features, ...extraFeatures, ...listeners]) await feature(daemon);
@@ -76,6 +78,7 @@ export async function runDaemon(given: GivenSettings, extraFeatures: readonly Fe
   actor.start();
   log.info({ pid: process.pid, socket: settings.socket, signer: routeSignerOf(settings.keyFile) }, 'daemon started');
   const status = await exited;
+  await runOnce(lastWrites);
   actor.stop();
   await runOnce(stopHooks);
   await Promise.allSettled([adapters.store, adapters.shell, adapters.etcd, adapters.scheduler].map((adapter) => adapter.close()));

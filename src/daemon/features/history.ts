@@ -18,7 +18,7 @@ const retryMs = 5_000;
 const lastSaveTimeoutMs = 500;
 
 export const history: Feature = (daemon) => {
-  const { actor, api, emit, gateways, inspector, log, onStop, showAsLeader, showFailover, sightings, store, tokens } = daemon;
+  const { actor, api, emit, gateways, inspector, log, beforeStop, showAsLeader, showFailover, sightings, store, tokens } = daemon;
   const reportFailure = (record: string, error: unknown): void =>
     emit(createEvent('store.write_failed', { record, reason: errorMessageOf(error) }));
   const failovers = new FailoverStore({
@@ -42,7 +42,7 @@ export const history: Feature = (daemon) => {
   recallLeaders(actor, recorder, showAsLeader);
   const library = new IncidentLibrary(recorder, clock);
   inspector.setArchive(library);
-  onStop(() => withTimeout(recorder.stop(), lastSaveTimeoutMs));
+  beforeStop(() => withTimeout(recorder.stop(), lastSaveTimeoutMs));
 
   api.handle(getHistory, async () => {
     const entries = await failovers.list();

@@ -14,7 +14,7 @@ import { deliverToken } from '../revoke-logins.ts';
 
 type Context = Pick<
   DaemonContext,
-  'accounts' | 'api' | 'emit' | 'extendStatus' | 'onActive' | 'onStop' | 'status' | 'storedNodes' | 'tokens'
+  'accounts' | 'api' | 'beforeStop' | 'emit' | 'extendStatus' | 'onActive' | 'onStop' | 'status' | 'storedNodes' | 'tokens'
 > & {
   readonly shell: TokenCommands;
   readonly settings: Pick<DaemonContext['settings'], 'logins'>;
@@ -78,7 +78,7 @@ export function logins(daemon: Context): void {
     const onRound = (failure: string | null): void => void (recheckError = failure);
     const options = { accounts, oidc, limitMs: oidc.recheckMs, emit, onRound };
     const rechecks = import('../recheck-users.ts').then(({ recheckUsers }) => recheckUsers(options, stopped.signal));
-    onStop(() => {
+    daemon.beforeStop(() => {
       stopped.abort();
       return withTimeout(rechecks, stopWithinMs);
     });

@@ -131,6 +131,7 @@ export class World {
       emit: (event) => void this.events.push(event),
       extendStatus: (fields) => void extensions.push(fields),
       onActive: (hook) => void activeHooks.push(hook),
+      beforeStop: (hook) => void stopHooks.push(hook),
       onStop: (hook) => void stopHooks.push(hook),
     });
     const server = api.attach(createServer()).listen(join(this.folder, 'api'));
