@@ -71,7 +71,7 @@ test('a leader kill can be read from both statecharts, and a container has one l
     await page.getByLabel('Search in the statechart').fill('catchingUp');
     await page.locator('.sc-state.found[data-state$="catchingUp"]').waitFor();
 
-    await goTo(/leads etcd in term/);
+    await goTo(/hostname swap/);
     await visitor.show('Statechart');
     await page.locator('[data-actor="cluster"]').click();
     await page.getByRole('application', { name: 'Statechart of cluster' }).waitFor();
