@@ -35,15 +35,24 @@ export async function recover(options: RecoverOptions, output: Output): Promise<
     });
   }
 
-  if (isLost && !output.quiet) output.err('  forcing a new etcd cluster, then adding members …\n');
+  if (isLost && !output.quiet) output.err('  surveying the members, forcing a new etcd cluster, then adding members …\n');
   const did = [
     ...(isLost ? await forceNewCluster(api, survivor?.taskId ?? null, countdown) : []),
     ...(snapshot === null ? [] : await restoreSnapshot(api, snapshot.file, countdown)),
   ].map(({ sentence }) => sentence);
   const { whole } = await api.status();
+  const lines = [...did.map((sentence) => withHostnames(sentence, status)), ...advice];
   if (output.json) output.out(`${JSON.stringify({ name, did, whole, ...(advice.length > 0 && { advice }) })}\n`);
-  else output.out(`${[...did, ...advice].join('\n')}\n${whole ? '' : 'The cluster is not healthy yet; see `./regent status`.\n'}`);
+  else output.out(`${lines.join('\n')}\n${whole ? '' : 'The cluster is not healthy yet; see `./regent status`.\n'}`);
   return 0;
+}
+
+/** Adds the hostname that each container had before the recovery, under which the operator knows it. */
+function withHostnames(sentence: string, { containers }: ClusterStatus): string {
+  return sentence.replaceAll(/[\w-]+/g, (word) => {
+    const hostname = containers.find(({ taskId }) => taskId === word)?.name ?? null;
+    return hostname === null ? word : `${word} (${hostname})`;
+  });
 }
 
 /** @throws if the daemon has failed to survey the members since the quorum was lost */
@@ -62,7 +71,8 @@ function describeRecovery({ quorumLoss, containers, snapshots: [newest] }: Clust
   const taskId = chosen ?? quorumLoss?.survivor;
   const survivor = containers.find((container) => container.taskId === taskId);
   const source = survivor === undefined ? 'the most up-to-date survivor' : `${survivor.name ?? taskId} on ${survivor.agent}`;
-  const revision = quorumLoss?.revision !== undefined && taskId === quorumLoss.survivor ? `, at revision ${quorumLoss.revision}` : '';
+  const position = quorumLoss?.revision === undefined ? ', whose etcd reports no revision' : `, at revision ${quorumLoss.revision}`;
+  const revision = survivor !== undefined && taskId === quorumLoss?.survivor ? position : '';
   const hosts = quorumLoss?.hostsToKeepOff.join(' and ') ?? 'the hosts of the other members';
   const ahead = [quorumLoss?.survivor ?? [], quorumLoss?.possiblyAhead ?? []].flat().filter((other) => other !== taskId);
   const names = ahead.map((other) => nameOfTask(containers, other)).join(' and ');

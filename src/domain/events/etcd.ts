@@ -49,12 +49,12 @@ export const etcdEvents = {
   'quorum.forced': defineEvent(
     'warning',
     survivor,
-    (f) => `most etcd members died: forced a new cluster from ${f.taskId} at revision ${f.revision}. Later writes are lost`,
+    (f) => `most etcd members died: forced a new cluster from ${f.taskId} at revision ${f.revision}. Any later writes are lost`,
   ),
   'quorum.recovered': defineEvent(
     'warning',
     survivor,
-    (f) => `recovered etcd from ${f.taskId} at revision ${f.revision}. Later writes are lost, and the other members are replaced`,
+    (f) => `recovered etcd from ${f.taskId} at revision ${f.revision}. Any later writes are lost, and the other members are replaced`,
   ),
   'quorum.recovery_failed': defineFailure('error', 'etcd recovery failed'),
 };

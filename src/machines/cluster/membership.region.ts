@@ -11,7 +11,7 @@ import { chart, exitOnFailure } from './chart.ts';
 import { situationOf, votersOf, type ClusterContext, type ClusterEvent } from './context.ts';
 import type { RecoveryInput, RecoveryOutput } from '../etcd/recovery.machine.ts';
 
-const rebuildingLabel = waiting('a new etcd cluster to be forced from a survivor', advice.etcd);
+const rebuildingLabel = waiting('a survey of the members that are left after the quorum loss, or their recovery', advice.etcd);
 
 /** The target is absolute, because several states share this transition. */
 const recreateEtcd = { guard: 'areAllMembersDead', target: '#cluster.managing.membership.recreatingEtcd' } as const;

@@ -68,7 +68,10 @@ export const recoveryMachine = setup({
       reported(createEvent(context.confirmation ? 'quorum.recovery_failed' : 'quorum.force_failed', { reason })),
     ),
   },
-  guards: { isStep: ({ context }, kind: RecoveryStep['kind']) => planOf(context).step.kind === kind },
+  guards: {
+    mayForce: ({ context }) => planOf(context).step.kind === 'force',
+    mayDiscard: ({ context }) => planOf(context).step.kind === 'discard',
+  },
   delays: delaysOf('rebuildMs', 'storeMs', 'surveyMs'),
 }).createMachine({
   id: 'recovery',
@@ -98,8 +101,8 @@ export const recoveryMachine = setup({
     },
     choosingStep: {
       always: [
-        { guard: { type: 'isStep', params: 'force' }, target: 'savingSurvivor', actions: 'announceLoss' },
-        { guard: { type: 'isStep', params: 'discard' }, target: 'noSurvivor', actions: 'announceLoss' },
+        { guard: 'mayForce', target: 'savingSurvivor', actions: 'announceLoss' },
+        { guard: 'mayDiscard', target: 'noSurvivor', actions: 'announceLoss' },
         { target: 'deferred' },
       ],
     },
