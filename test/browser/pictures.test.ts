@@ -71,12 +71,14 @@ test('a leader kill can be read from both statecharts, and a container has one l
     await page.getByLabel('Search in the statechart').fill('catchingUp');
     await page.locator('.sc-state.found[data-state$="catchingUp"]').waitFor();
 
-    await goTo(/hostname swap/);
+    await goTo(/leads etcd in term/);
     await visitor.show('Statechart');
     await page.locator('[data-actor="cluster"]').click();
     await page.getByRole('application', { name: 'Statechart of cluster' }).waitFor();
     assert.equal(await page.locator('.sc-state.region.collapsed').count(), 0);
     assert.equal(await page.locator('.sc-state.innermost').count(), await page.locator('.sc-state.region').count());
+    // The closed route may be stored just after the election.
+    for (let step = 0; step < 200 && !(await active()).includes('closed'); step += 1) await page.keyboard.press('ArrowRight');
     assert.ok((await active()).includes('closed'), String(await active()));
     await assertReadable(page);
     await save(page, 'statechart-light');

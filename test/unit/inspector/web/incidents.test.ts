@@ -38,10 +38,10 @@ test('a killed leader is one incident, with its steps from fault to recovery and
     assert.equal(sayNamed(store, fault), `fault: SIGKILL to the leader demo-0 (s${slot}-i1)`);
     assert.equal(sayActorAt(store, `container-${slot}`, store.positionOf(seq)), `demo-0 (s${slot}-i1)`);
     assert.match(sayActorAt(store, `container-${slot}`, store.last), /^demo-[12] \(s\d-i2\)$/);
-    assert.equal(sayActorAt(store, 'gateway', store.last), 'gateway');
+    assert.equal(sayActorAt(store, 'failover', store.last), 'failover');
 
     const kinds = (text: string): string[] => [...new Set(find(store, text).map(({ kind }) => kind))];
-    assert.deepEqual(kinds('gateway').slice(0, 2), ['Actor', 'State']);
+    assert.deepEqual(kinds('failover').slice(0, 2), ['Actor', 'State']);
     assert.deepEqual(kinds('sigkill leader'), ['Log']);
     assert.deepEqual(kinds('leader.settled'), ['Event']);
     assert.equal(find(store, sayTime(startMs).slice(0, 8))[0]?.kind, 'Time');
