@@ -58,7 +58,7 @@ export const releasedKeys: Readonly<Record<ShownChart, ReleasedKeys>> = {
       checkingResult: 'checking',
       retryingPublish: 'publishingAgain',
     },
-    'managing.route': { closed: 'withdrawn', open: 'exposed', jupyterUnresponsive: 'silent' },
+    'managing.route': { closed: 'withdrawn', open: 'exposed', unresponsive: 'silent' },
     paused: { savingPause: 'recording', retryingPause: 'recordingAgain', awaitingResume: 'holding', retryingResume: 'resumingAgain' },
     tearingDown: { removingFramework: 'asking', retryingRemoval: 'askingAgain' },
   },

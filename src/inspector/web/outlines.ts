@@ -51,7 +51,7 @@ const onlyActive = (column: number): Region => ({ frame: [10 + 220 * column, 540
 /** A failover passes through the first five regions, in this order. */
 const regions: Readonly<Record<string, Region>> = {
   leadership: { frame: [10, 28, 350, 226], states: { elected: [16, 66], electing: [16, 162], '*': [186, 162] } },
-  route: { frame: [370, 28, 360, 226], states: { open: [16, 66], closed: [194, 66], jupyterUnresponsive: [16, 162] } },
+  route: { frame: [370, 28, 360, 226], states: { open: [16, 66], closed: [194, 66], unresponsive: [16, 162] } },
   membership: { frame: [740, 28, 360, 226], states: { complete: [16, 66], quorumLost: [194, 66], repairing: [16, 162], '*': [194, 162] } },
   hostnames: {
     frame: [10, 264, 540, 266],

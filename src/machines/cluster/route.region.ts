@@ -17,12 +17,12 @@ export const route = chart.createStateConfig({
       meta: stable({ name: 'route open' }),
       on: {
         'service.silent': {
-          target: 'jupyterUnresponsive',
+          target: 'unresponsive',
           actions: { type: 'report', params: ({ event }) => createEvent('jupyter.unresponsive', { taskId: event.taskId }) },
         },
       },
     },
-    jupyterUnresponsive: {
+    unresponsive: {
       tags: 'jupyterUnresponsive',
       meta: waiting('Jupyter to respond', advice.container, { name: 'Jupyter unresponsive', tone: 'bad' }),
     },

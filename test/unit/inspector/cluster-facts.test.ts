@@ -168,7 +168,7 @@ test('a cluster is healthy only if its members, leader, hostnames, route, storag
       isHealthyWith('leadership', 'electing'),
       isHealthyWith('hostnames', 'publishing'),
       isHealthyWith('route', 'closed'),
-      isHealthyWith('route', 'jupyterUnresponsive'),
+      isHealthyWith('route', 'unresponsive'),
       isHealthyWith('storage', 'unavailable'),
     ],
     [false, false, false, false, false, false],
