@@ -87,7 +87,7 @@ export function readReport(path: string | undefined): readonly TestRecord[] {
 }
 
 /** Options for `node --test` that end a file's process after its tests, because a failed test may leave a server running. */
-export const forceExitOptions: readonly string[] = ['--test-force-exit', `--import=${new URL('blocking-stdout.ts', import.meta.url).href}`];
+export const forceExitOptions: readonly string[] = ['--test-force-exit', `--import=${new URL('safe-exit.ts', import.meta.url).href}`];
 
 /** Options for `node --test` that print the usual output, and write the file for `Step.report`. */
 export function reporterOptions(report: string): readonly string[] {
