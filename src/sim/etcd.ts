@@ -99,7 +99,7 @@ interface Rebuilding {
   readonly losesWrites: boolean;
   /** The other members of the old cluster that have client writes which the survivor lacks. */
   readonly ahead: readonly Place[];
-  /** The members from which a new cluster has already been forced, or is being forced, and those that have joined them. */
+  /** The members from which a new cluster has already been forced, or is being forced, and the voters that have joined them. */
   readonly rivals: readonly Place[];
 }
 
@@ -229,6 +229,8 @@ export class SimEtcd {
       ahead: others.filter((other) => isAhead(other, process)).map((other) => other.taskId),
       rivals: [...this.#running.values()]
         .filter((other) => other.cluster.origin === cluster || (other.cluster === cluster && this.unfinished.has(other.taskId)))
+        // A learner that has outlived its voters can never have a leader.
+        .filter((other) => this.#isVoter(other))
         .map((other) => other.taskId),
     });
     this.unfinished.add(taskId);
