@@ -8,6 +8,8 @@ import { accountsSecret } from '../../../src/adapters/backup/manifest.ts';
 import { BackupRepository } from '../../../src/adapters/backup/repository.ts';
 import { restoreShare } from '../../../src/adapters/backup/restore-share.ts';
 import { settingsToRestore } from '../../../src/targets/local/restore/settings.ts';
+import { checkPool } from '../../../src/targets/local/settings/settings.ts';
+import { succeeds } from '../../../src/util/attempt.ts';
 import { createOutput } from '../../../src/util/output.ts';
 import savedBy070 from '../../fixtures/cluster-0.7.0/settings.json' with { type: 'json' };
 import { newFolder } from './fixtures.ts';
@@ -39,9 +41,12 @@ for (const { version, id, cluster, defaults, folderAccounts } of releases)
     const manifest = await repository.readManifest(backup);
     assert.partialDeepStrictEqual(manifest.settings, { ...readJson('settings.json').settings, 'egress-mode': 'routed' });
     const silent = createOutput({ json: false, quiet: true, redraw: false }, process.stdout, { write: () => true });
+    // A restore keeps the pool only if nothing on this machine uses it.
+    const pool = manifest.defaults?.['pool'];
+    const isPoolFree = pool !== undefined && (await succeeds(Promise.try(checkPool, cluster, pool)));
     assert.deepEqual(await settingsToRestore({ name: cluster, manifest }, manifest.settings, {}, silent), {
       settings: manifest.settings,
-      defaults,
+      defaults: { ...defaults, ...(isPoolFree && { pool }) },
     });
     assert.deepEqual(manifest.folderAccounts, folderAccounts);
     assert.equal(manifest.keyFile, readFileSync(join(fixture, 'key'), 'base64'));
