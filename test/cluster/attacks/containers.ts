@@ -170,15 +170,14 @@ try:
         made.append(pid)
 except OSError: pass
 for pid in made: os.kill(pid, 9)
-# Until their parent has waited for them they count as processes, and the shell could not start the next command.
+# Until their parent has waited for them they count as processes.
 for pid in made: os.waitpid(pid, 0)
 print(len(made))`;
       const id = await follower();
-      const { out, err } = await inside(
-        id,
-        `python3 -c '${fork}'; awk '/open files/ { print $5 }' /proc/$(pidof sshd | awk '{ print $NF }')/limits`,
-      );
-      const [processes = 0, files = 0] = out.trim().split('\n').map(Number);
+      const limit = `awk '/open files/ { print $5 }' /proc/$(pidof sshd | awk '{ print $NF }')/limits`;
+      // The forks come last, because the process reserve bars their shell for a moment longer.
+      const { out, err } = await inside(id, `${limit}; python3 -c '${fork}'`);
+      const [files = 0, processes = 0] = out.trim().split('\n').map(Number);
       assert.ok(processes > 100 && processes < 1_100, `${out}${err}`);
       assert.ok(files > 1_000 && files <= 16_384, `${out}${err}`);
       const group = usesMesosContainerizer() ? mesosGroup(firstAgent()) : 'containers';
