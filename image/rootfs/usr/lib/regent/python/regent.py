@@ -64,10 +64,13 @@ def session() -> Any:
         prepare_imports()
         from regent_checkpoint.session import Session
         from regent_checkpoint.store import Store
+        from regent_checkpoint.threads import using_process_reserve
 
         if not _kernel_id:
             raise UsageError("checkpoints need a kernel that Jupyter started")
-        _session = Session(get_ipython(), Store(FOLDER, _kernel_id), _initial_environment)
+        # The save for a move may be the first use, and a session starts a thread.
+        with using_process_reserve():
+            _session = Session(get_ipython(), Store(FOLDER, _kernel_id), _initial_environment)
     return _session
 
 
