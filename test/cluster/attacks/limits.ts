@@ -96,6 +96,8 @@ print(len(threads))`);
       const id = await leader();
       const run = await startKernel(world, `${what}.ipynb`);
       const bystander = await startKernel(world, `beside-${what}.ipynb`);
+      // This also waits until that kernel has started its threads.
+      await bystander('kept = bytes(1 << 20)');
       await run(`import subprocess, threading, time
 children, done, refused = [], threading.Event(), threading.Event()
 def take_all():
@@ -107,8 +109,8 @@ taker = threading.Thread(target=take_all); taker.start(); refused.wait()`);
       await api(world, 'PUT', `contents/${what}.txt`, { type: 'file', format: 'text', content: 'saved' });
       const login = await inside(id, '/usr/lib/regent/expendable true');
       assert.match(login.err, /limit of processes/);
-      const save = `kept = bytes(1 << 20)\n__import__('regent').session().save_for_move('/tmp/unsaved')\nprint(open('/tmp/unsaved').read())`;
-      assert.equal(await bystander(save), '{}', 'another kernel can save its variables for a drain');
+      const save = `__import__('regent').session().save_for_move('/tmp/unsaved')\nprint(open('/tmp/unsaved').read())`;
+      assert.match(await bystander(save), /^\{\}$/m, 'another kernel can save its variables for a drain');
 
       await run('done.set(); taker.join()\nfor child in children: child.kill(); child.wait()');
       await until('the cell can start a process again', async () => (await run('!echo again').catch(() => '')) === 'again', 20_000, 100);
