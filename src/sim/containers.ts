@@ -344,6 +344,8 @@ export class SimContainers {
       provision: async (node, { expectedFingerprint, keepsJupyter }, signal) => {
         if (expectedFingerprint !== null) pinned.set(keyOf(node), expectedFingerprint);
         for (;;) {
+          // The adapter checks the lease after sshd has responded, just before it installs the files.
+          if (!isActive()) throw deposedError();
           try {
             // The adapter checks Jupyter's mode first, so a cancelled attempt does not stop one that began to serve meanwhile.
             const wasServing = this.#byAddress.get(node.address)?.jupyter === 'up';

@@ -327,6 +327,15 @@ const falseAlarms: readonly Regression[] = [
       { atMs: 325899, fault: 'interrupt-recovery', seed: 608556641 },
     ],
   },
+  {
+    what: 'a daemon that is deposed while it waits for sshd does not stop the routed Jupyter',
+    world: { seed: 300004824, size: 3, agents: 3, gateways: 1, standbys: 2 },
+    strikes: [
+      { atMs: 301097, fault: 'slow-host', seed: 434299383 },
+      { atMs: 313382, fault: 'partition-host', seed: 893773458 },
+      { atMs: 314071, fault: 'kill-follower', seed: 762683615 },
+    ],
+  },
 ];
 
 for (const { what, world, strikes } of falseAlarms)
