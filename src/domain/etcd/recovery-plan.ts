@@ -129,6 +129,7 @@ export function planRecovery(situation: Situation, survey: RecoverySurvey, confi
 
 const refuse = (why: string): RecoveryStep => ({ kind: 'refuse', why });
 const idsOf = (members: readonly { readonly taskId: string }[]): readonly string[] => members.map(({ taskId }) => taskId);
+const isAmong = (members: readonly ListedMember[], taskId: string | undefined): boolean => members.some(({ name }) => name === taskId);
 const clusterOf = ({ status, view }: Sighting): string | null => status?.clusterId ?? view?.clusterId ?? null;
 const isMissing = (seen?: Sighting): boolean => (seen?.status ?? seen?.view ?? seen?.local) === undefined;
 /** Whether a recovery has stopped this member. One that serves clients again has completed it. */
@@ -171,7 +172,8 @@ function mayElect(seen: Sighting, all: readonly Sighting[], listed: readonly Lis
 /**
  * While the chosen survivor answers, no other member of the cluster that it was to leave is eligible. The command may still be on its way,
  * and a second one would split the cluster. After it, those members hold an abandoned history. The choice thus never has to be deleted.
- * If that survivor has died, the last member list tells the voters that joined it from the abandoned ones.
+ * If that survivor has died, the last member list tells the voters that joined it from the abandoned ones. A new daemon has no list, and
+ * takes the word of a restarted voter; the others are compared by their revisions.
  */
 function eligible(
   voters: readonly Sighting[],
@@ -182,8 +184,11 @@ function eligible(
   const holder = all.find(({ taskId }) => taskId === chosen?.taskId);
   const holds = holder !== undefined && (voters.includes(holder) || mayElect(holder, all, []));
   if (holds) return voters.filter((seen) => seen === holder || !isBoundBy(chosen, seen));
-  const isListed = ({ taskId }: Sighting): boolean => listed.some(({ name }) => name === taskId);
-  return voters.some(isListed) ? voters.filter((seen) => isListed(seen) || !isBoundBy(chosen, seen)) : voters;
+  const isCurrent = (seen: Sighting): boolean =>
+    listed.length > 0
+      ? isAmong(listed, seen.taskId)
+      : seen.status === undefined && !isBoundBy(chosen, seen) && isAmong(seen.view?.members ?? [], chosen?.taskId);
+  return voters.some(isCurrent) ? voters.filter((seen) => isCurrent(seen) || !isBoundBy(chosen, seen)) : voters;
 }
 
 /** A member that does not name its cluster may belong to the chosen survivor's. */

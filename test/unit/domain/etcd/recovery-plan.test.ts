@@ -121,6 +121,18 @@ test('after the survivor has died, a restarted voter of its cluster goes before 
   assert.equal(plan('b', [b], options).survivor, 'b');
 });
 
+test('a new daemon, which has no member list, also prefers a restarted voter that joined the dead survivor', () => {
+  const chosen = { taskId: 'a', clusterId: 'old' };
+  const b = responding('b', 80);
+  const restartedIn = (clusterId: string, members: string) => ({
+    taskId: 'f',
+    view: { hasJoined: true, members: voters(members), clusterId },
+  });
+  assert.equal(plan('bf', [b, restartedIn('new', 'af')], { chosen }).survivor, 'f');
+  assert.equal(plan('bf', [b, restartedIn('old', 'af')], { chosen }).survivor, 'b');
+  assert.equal(plan('bf', [b, restartedIn('older', 'fgh')], { chosen }).survivor, 'b');
+});
+
 test('before the first survey, no host is to be marked gone', () => {
   const loss = quorumLossOf(situationOf('ab'), null, []);
   assert.deepEqual([loss.isProvisional, loss.hostsToKeepOff, adviceFor(loss).markGone], [true, [], []]);
