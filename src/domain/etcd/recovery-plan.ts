@@ -107,8 +107,8 @@ export function planRecovery(situation: Situation, survey: RecoverySurvey, confi
     if (source !== undefined)
       return (confirmation === null && obstacleTo(source, all, situation, chosen)) || forceFrom(source, all, chosen);
     if (named !== null) return refuse(`${named} does not answer, or is not a voter`);
-    // A daemon may have died between recording a member's start and starting it.
-    const mayRun = all.filter((seen, k) => seen.view !== undefined || situation.members[k]?.isEvicting !== true);
+    // An evicted member is no longer started. One that runs has failed to join in time, and an operator may give it up.
+    const mayRun = all.filter((seen, k) => situation.members[k]?.isEvicting !== true || (seen.view !== undefined && confirmation === null));
     if (mayRun.some((seen) => mayElect(seen, mayRun, situation.listed))) return refuse('the remaining members may still elect a leader');
     const unknown = situation.members.filter(({ isMarkedGone }, k) => isMissing(all[k]) && (confirmation === null || !isMarkedGone));
     if (unknown.length > 0)

@@ -149,12 +149,12 @@ function roleUpdates({ leader, route }: ClusterContext, { slot, taskId }: Contai
 export const rolloutUpdates = (context: ClusterContext): readonly Update[] =>
   isActive(context.rollout) ? [['rollout', { type: 'cluster.changed', view: rolloutView(context) }]] : [];
 
-/** The evicted containers that etcd can lose together and keep its quorum. Before it is formed, it can lose all of them. */
+/** The evicted containers that etcd can lose together and keep its quorum. There are none until its members are known. */
 function killableContainers(context: ClusterContext): readonly string[] {
   const healthy = stillHealthy(context.reports, context.healthy);
   const killable: string[] = [];
   for (const { phase, taskId } of Object.values(context.reports))
-    if (phase === 'condemned' && (!isFormed(context) || canLose(context.listed, healthy, [...killable, taskId]))) killable.push(taskId);
+    if (phase === 'condemned' && canLose(context.listed, healthy, [...killable, taskId])) killable.push(taskId);
   return killable;
 }
 

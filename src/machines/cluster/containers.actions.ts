@@ -53,11 +53,13 @@ export const containersActions = {
     if (container !== null) enqueue.sendTo('failover', { type: 'container.gone', taskId: container });
   }),
 
+  /** A survey has just found them empty, so they need no quorum of the others. */
   evictInitialMembers: enqueueWith(({ context, enqueue }, event: On<'membership.formationFailed'>) => {
     for (const { taskId, etcdStarted } of Object.values(context.reports)) {
       const target = containerOf(context, taskId);
       if (!etcdStarted || target === undefined || !event.taskIds.includes(taskId)) continue;
       enqueue.sendTo(target, { type: 'condemn', why: 'another initial member died before the first election' });
+      enqueue.sendTo(target, { type: 'kill.granted' });
     }
   }),
 };

@@ -353,8 +353,7 @@ export function situationOf(context: ClusterContext): Situation {
 
 /**
  * The initial members of a bootstrap that an earlier daemon began, including the dead ones, if some have died and some may still run. Empty
- * otherwise, and until every slot has reported. Before a kill, a member of unknown fate counts as dead, because the evicted container may
- * hold the last copy of the data.
+ * otherwise, and until every slot has reported. An eviction counts as a death, because the container may hold the last copy of the data.
  */
 export function interruptedBootstrapMembers({ reports, size, stored }: ClusterContext): readonly ListedMember[] {
   if (Object.keys(reports).length < size) return [];
@@ -362,8 +361,7 @@ export function interruptedBootstrapMembers({ reports, size, stored }: ClusterCo
   const initialClusters = stored.intents.flatMap(({ taskId, initialCluster }) =>
     initialCluster !== null && living.includes(taskId) ? [initialCluster] : [],
   );
-  const isKillPending = possibleMembers(reports).some(({ phase }) => phase === 'condemned');
-  const deadPhases = ['lost', 'wanted', undefined, ...(isKillPending ? ['launching', 'provisioning', 'outOfReach'] : [])];
+  const deadPhases = ['condemned', 'lost', 'wanted', undefined];
   return initialMembersAfterLoss(initialClusters, (taskId) => !deadPhases.includes(reportOfTask(reports, taskId)?.phase));
 }
 

@@ -127,6 +127,7 @@ export const membershipMachine = setup({
     /** A quorum is healthy, so the cluster exists, whichever daemon bootstrapped it. */
     hasHealthyQuorum: ({ context }) => context.wanted.filter(({ healthy }) => healthy).length >= quorum(context.size),
     canForm: ({ context }) => context.wanted.length === context.size,
+    hasSurvivors: ({ context }) => remaining(context, context.endpoints).length > 0,
     /** Members that have died during the survey do not count. */
     areSurvivorsEmpty: ({ context }, { output }: { output: RecoverySurvey }) =>
       remaining(context, context.endpoints).every(({ taskId }) => output.sightings.some((seen) => seen.taskId === taskId && isEmpty(seen))),
@@ -168,6 +169,8 @@ export const membershipMachine = setup({
           meta: initialMembersLabel,
           always: [
             { guard: 'hasHealthyQuorum', target: '#membership.listingMembers', actions: 'noteFormed' },
+            // A kill that has not taken effect is repeated, but only after another survey.
+            { guard: 'hasSurvivors', target: 'probingSurvivors' },
             { guard: 'canForm', target: 'bootstrapping' },
           ],
           on: {

@@ -4,6 +4,7 @@ import { after, before, test } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
 import { limits } from '../../../src/machines/shared/limits.ts';
 import { readStatusOf } from '../../../src/targets/local/access/api.ts';
+import { tryCommand } from '../../../src/util/process.ts';
 import { until } from '../../support/deadline.ts';
 import { asRoot, docker, eventually, exec, idOf, members, put, read, succeeds } from './lifecycle/etcd-client.ts';
 import { name, regent, removeCluster, startCluster, tryRegent } from './test-cluster.ts';
@@ -59,8 +60,10 @@ test('an initial member whose peers die before the first election does not block
   assert.equal(await read('saved'), 'kept');
 });
 
+/** Holds etcd back until /tmp/go exists. */
+const gate = 'touch /tmp/waiting; until [ -e /tmp/go ]; do sleep 0.1; done; exec /usr/bin/etcd-real';
+
 test('if most members die after an election that the daemon has missed, the survivor is kept with its writes', async () => {
-  const gate = 'touch /tmp/waiting; until [ -e /tmp/go ]; do sleep 0.1; done; exec /usr/bin/etcd-real';
   const { pid, killed, started, lonely } = await bootstrapWith(gate);
   for (const id of started) await eventually('etcd is started', async () => (await exec('root', '[ -e /tmp/waiting ]', id)).exitCode === 0);
   process.kill(pid, 'SIGSTOP');
@@ -79,4 +82,26 @@ test('if most members die after an election that the daemon has missed, the surv
   await regent('recover', '--yes');
   assert.ok((await members([...killed, ...started])).map(idOf).includes(lonely));
   assert.equal(await read('unseen'), 'kept');
+});
+
+test('members that the daemon cannot reach during their first election keep their writes', async () => {
+  const { killed, started, lonely } = await bootstrapWith(gate);
+  const initial = [...started, lonely];
+  const pids = (await succeeds(docker('inspect', '-f', '{{.State.Pid}}', ...initial))).split('\n');
+  const filterClients = async (operation: string): Promise<void> => {
+    const rule = ['INPUT', '!', '-i', 'lo', '-p', 'tcp', '--dport', '2379', '-j', 'DROP'];
+    for (const pid of pids)
+      await succeeds(tryCommand('nsenter', ['-t', pid, '-n', 'iptables', '-w', operation, ...rule], { timeoutMs: 30_000 }));
+  };
+  await filterClients('-I');
+  for (const id of started) await asRoot('touch /tmp/go', id);
+  await eventually('etcd accepts a write', async () => (await exec('root', 'etcdctl put unreached kept', lonely)).exitCode === 0);
+  const running = async (): Promise<string[]> => (await succeeds(docker('ps', '-q', '--no-trunc'))).split('\n');
+  await eventually('the join deadline has passed', async () => {
+    assert.deepEqual((await running()).toSorted(), initial.toSorted());
+    return (await readStatusOf(name)).state.includes('quorumLost');
+  });
+  await filterClients('-D');
+  await members(killed);
+  assert.equal(await read('unreached'), 'kept');
 });

@@ -737,6 +737,13 @@ export const mutants: readonly Mutant[] = [
   ),
   part(
     'cluster/child-updates',
+    'grant-before-first-list',
+    'the members of a new cluster that the daemon cannot reach are killed',
+    "phase === 'condemned' && canLose(",
+    "phase === 'condemned' && !isFormed(context) || phase === 'condemned' && canLose(",
+  ),
+  part(
+    'cluster/child-updates',
     'grant-without-quorum',
     'condemned members are killed though no quorum is left',
     'canLose(context.listed, healthy, [...killable, taskId])',

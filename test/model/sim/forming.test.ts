@@ -7,6 +7,7 @@ import { quorumLossPolicies } from '../../../src/domain/etcd/quorum-recovery.ts'
 import { isFormed, type ClusterContext } from '../../../src/machines/cluster/context.ts';
 import type { EtcdStart } from '../../../src/ports/node-shell.ts';
 import { loseHost } from '../../../src/sim/faults/hosts.ts';
+import { masterPlace } from '../../../src/sim/mesos/model.ts';
 import { followAdvice } from '../../../src/sim/operator.ts';
 import { SimWorld } from '../../../src/sim/world.ts';
 import { isFullRun } from '../../support/extent.ts';
@@ -116,6 +117,75 @@ test('if most members die before any election, the bootstrap starts again withou
   for (const { taskId } of world.containers.living.slice(1)) world.kill(taskId);
   assert.ok(await world.run(150_000, () => world.isHealthy()), world.violations[0] ?? world.failedCheck() ?? '');
   assert.deepEqual([world.eventsOf('etcd.bootstrapping').length, world.eventsOf('quorum.lost').length], [2, 0]);
+  world.end();
+});
+
+/** Replaces the daemon, and waits until the next one has adopted every container. */
+async function takeOver(world: SimWorld): Promise<void> {
+  world.killDaemon();
+  world.startDaemon();
+  assert.ok(await world.run(60_000, () => world.eventsOf('etcd.bootstrapping').length === 2));
+}
+
+for (const isTakenOver of [false, true])
+  test(`members that ${isTakenOver ? 'the next' : 'the'} daemon cannot reach during their first election keep their writes`, async () => {
+    const world = new SimWorld({ seed: 1, size: 3, agents: 3, onQuorumLoss: 'accept-loss' });
+    world.etcdClients.leave();
+    world.startDaemon();
+    assert.ok(await world.run(60_000, () => haveAllStarted(world)));
+    const initial = world.containers.living.map(({ taskId }) => taskId);
+    for (const taskId of initial) world.etcd.frozen.add(taskId);
+    if (isTakenOver) await takeOver(world);
+    await world.run(500, () => false);
+    for (const taskId of initial) world.network.cut(world.daemonPlace, taskId);
+    world.etcd.frozen.clear();
+    world.reconsider();
+    assert.ok(await world.run(60_000, () => world.leader !== null));
+    world.etcd.step(world.leader, 'key', () => 'value');
+    await world.run(200_000, () => false);
+    assert.deepEqual(world.violations, []);
+    assert.deepEqual(world.etcd.livingMembers(world.name), initial);
+    world.healAll();
+    assert.ok(await world.run(150_000, () => world.isHealthy()), world.violations[0] ?? world.failedCheck() ?? '');
+    assert.equal(world.truth()?.keys.get('key'), 'value');
+    world.end();
+  });
+
+/** A world whose initial members run and respond to the daemon, but never reach each other. */
+async function separatedMembers(): Promise<SimWorld> {
+  const world = new SimWorld({ seed: 1, size: 3, agents: 3, onQuorumLoss: 'ask' });
+  world.startDaemon();
+  assert.ok(await world.run(60_000, () => world.eventsOf('etcd.bootstrapping').length === 1));
+  for (const a of world.containers.living) for (const b of world.containers.living) if (a !== b) world.network.cut(a.taskId, b.taskId);
+  assert.ok(await world.run(60_000, () => haveAllStarted(world)));
+  return world;
+}
+
+test('initial members that cannot elect a leader are replaced without an operator', async () => {
+  const world = await separatedMembers();
+  assert.ok(await world.run(150_000, () => world.isHealthy()), world.violations[0] ?? world.failedCheck() ?? '');
+  assert.deepEqual([world.eventsOf('etcd.bootstrapping').length, world.eventsOf('quorum.lost').length], [2, 0]);
+  world.end();
+});
+
+test('the kill of empty initial members is repeated if Mesos did not receive it', async () => {
+  const world = await separatedMembers();
+  await world.run(55_000, () => false);
+  world.network.cut(world.daemonPlace, masterPlace);
+  await world.run(40_000, () => false);
+  assert.ok(haveAllStarted(world));
+  world.network.heal(world.daemonPlace, masterPlace);
+  assert.ok(await world.run(150_000, () => world.isHealthy()), world.violations[0] ?? world.failedCheck() ?? '');
+  assert.equal(world.eventsOf('quorum.lost').length, 0);
+  world.end();
+});
+
+test('if the initial members of an earlier daemon cannot elect a leader, `recover` replaces them', async () => {
+  const world = await separatedMembers();
+  await takeOver(world);
+  assert.ok(await world.run(150_000, () => world.eventsOf('quorum.lost').length > 0));
+  world.recover();
+  assert.ok(await world.run(150_000, () => world.isHealthy()), world.violations[0] ?? world.failedCheck() ?? '');
   world.end();
 });
 

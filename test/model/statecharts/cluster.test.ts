@@ -622,16 +622,18 @@ describeStatechart(clusterMachine.provide({ delays: { overloadGraceMs } }) as un
         );
         return;
       }
-      for (const [k, taskId] of granted.entries()) {
-        assert.ok(
-          !wasFormed(step) || canLose(context.listed, aliveIn(context), granted.slice(0, k + 1)),
-          `${taskId} is killed although that loses the quorum`,
-        );
+      // The membership chart has found these members empty.
+      if (isEvent(step, 'membership.formationFailed') && isManaging(step)) {
+        const started = reportsOf(step).filter(({ taskId, etcdStarted }) => etcdStarted && [a, b].includes(taskId));
+        assert.deepEqual(granted, started.map(({ taskId }) => taskId));
+        return;
       }
+      for (const [k, taskId] of granted.entries())
+        assert.ok(canLose(context.listed, aliveIn(context), granted.slice(0, k + 1)), `${taskId} is killed although that loses the quorum`);
       if (!isManaging(step) || !isObservation(step)) return;
       const waiting = reportsOf(step).filter(({ phase, taskId }) => phase === 'condemned' && !granted.includes(taskId));
       for (const { taskId } of waiting)
-        assert.ok(isFormed(context) && !canLose(context.listed, aliveIn(context), [...granted, taskId]), `${taskId} could be killed`);
+        assert.ok(!canLose(context.listed, aliveIn(context), [...granted, taskId]), `${taskId} could be killed`);
     },
     'an unreachable container is released only when etcd no longer lists its member': () => (step) => {
       const removed = step.toldChildren.filter(({ event }) => event.type === 'member.removed');

@@ -170,6 +170,7 @@ describeStatechart(membershipMachine, {
       let initialMembers: readonly unknown[] | null = null;
       let failedAtMs: number | null = null;
       return ({ told, atMs, from, to, move, answered }) => {
+        if (move?.kind === 'event' && move.event.type === 'members.dead') [initialMembers, failedAtMs] = [null, null];
         if (
           initialMembers !== null &&
           move?.kind === 'event' &&
@@ -193,6 +194,8 @@ describeStatechart(membershipMachine, {
         }
         const bootstrap = told.find(({ type }) => type === 'membership.bootstrap');
         if (bootstrap === undefined) return;
+        const wanted = (to.context as Context).wanted.map(({ taskId }) => taskId);
+        assert.ok(!wanted.some((taskId) => initialMembers?.includes(taskId)), 'a member of the failed bootstrap is used again');
         if (failedAtMs !== null) assert.ok(atMs - failedAtMs >= limits.bootstrapRetryMs);
         initialMembers = bootstrap['taskIds'] as readonly unknown[];
       };

@@ -178,3 +178,11 @@ test('members whose etcd has not started may still elect a leader, but not once 
   assert.equal(stepOf(absent('a'), unjoined('b', 'abc')), 'discard');
   assert.equal(stepOf(unjoined('a', 'abc'), unjoined('b', 'abc')), 'refuse');
 });
+
+test('an operator may give up running members that have failed to elect a leader, but only once they are being evicted', () => {
+  const situation = situationOf('abc');
+  const survey = { hasQuorum: false, sightings: ['a', 'b', 'c'].map((taskId) => unjoined(taskId, 'abc')), chosen: null };
+  assert.equal(planRecovery(situation, survey, confirmation).step.kind, 'refuse');
+  for (const member of situation.members) member.isEvicting = true;
+  assert.deepEqual(planRecovery(situation, survey, confirmation).step, { kind: 'discard', taskIds: ['a', 'b', 'c'] });
+});
