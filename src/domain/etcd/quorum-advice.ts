@@ -39,10 +39,11 @@ export function adviceFor(loss: QuorumLoss | undefined, nameOf = (taskId: string
   const holder = survivor == null ? 'the survivors' : `the survivor ${nameOf(survivor)}`;
   const lost = survivor === null ? 'since the newest snapshot' : `that ${holder} had not received`;
   const ahead = possiblyAhead.length === 0 ? '' : ` ${possiblyAhead.map(nameOf).join(' and ')} may have such writes.`;
+  const hung = markGone.length === 0 ? '' : ' If a host is running and only its container hangs, kill that container instead.';
   return {
     markGone,
     message:
       `etcd has lost its quorum. If the missing containers cannot come back, ${steps.join(', then ')}: ` +
-      `etcd writes ${lost} are lost, and files are kept.${ahead}`,
+      `etcd writes ${lost} are lost, and files are kept.${ahead}${hung}`,
   };
 }

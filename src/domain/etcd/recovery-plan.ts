@@ -107,12 +107,15 @@ export function planRecovery(situation: Situation, survey: RecoverySurvey, confi
     if (source !== undefined)
       return (confirmation === null && obstacleTo(source, all, situation, chosen)) || forceFrom(source, all, chosen);
     if (named !== null) return refuse(`${named} does not answer, or is not a voter`);
-    // An evicted member is no longer started. One that runs has failed to join in time, and an operator may give it up.
-    const mayRun = all.filter((seen, k) => situation.members[k]?.isEvicting !== true || (seen.view !== undefined && confirmation === null));
+    // An evicted member has had its time to join. But one that is alone in its cluster was recovered, and has the data.
+    const mayRun = all.filter((seen, k) => situation.members[k]?.isEvicting !== true || seen.view?.members.length === 1);
     if (mayRun.some((seen) => mayElect(seen, mayRun, situation.listed))) return refuse('the remaining members may still elect a leader');
     const unknown = situation.members.filter(({ isMarkedGone }, k) => isMissing(all[k]) && (confirmation === null || !isMarkedGone));
     if (unknown.length > 0)
-      return refuse(`no voting member responds; if the hosts of ${idsOf(unknown).join(', ')} are permanently off, mark their agents gone`);
+      return refuse(
+        `no voting member responds; if the hosts of ${idsOf(unknown).join(', ')} are permanently off, mark their agents gone; ` +
+          'if they are running, kill those containers',
+      );
     const learner = all.find((seen) => !isEmpty(seen));
     const needsPolicy = confirmation === null && (learner !== undefined || situation.policy === 'ask');
     const why = needsPolicy ? whyConfirmationIsNeeded(situation.policy, learner?.usage ?? 'unknown') : null;
@@ -210,6 +213,14 @@ function isBehind({ status }: Sighting, source: Sighting | undefined): boolean {
   return BigInt(status.raftIndex ?? 0) <= BigInt(source.status.raftIndex ?? 0);
 }
 
+/** Whether the last survivor has died, and it is unknown which of two members joined it: one of them reports no revision. */
+function mayBeAbandoned(source: Sighting, all: readonly Sighting[], chosen: ChosenSurvivor | null): boolean {
+  if (chosen === null || all.some(({ taskId }) => taskId === chosen.taskId)) return false;
+  const isOfLeftCluster = (seen: Sighting): boolean => clusterOf(seen) === chosen.clusterId;
+  const rivals = all.filter((seen) => !isMissing(seen) && !isEmpty(seen) && isOfLeftCluster(seen) !== isOfLeftCluster(source));
+  return rivals.some((seen) => seen.status === undefined || source.status === undefined);
+}
+
 /** Why a new cluster may not be forced from the source without an operator; `null` if it may. */
 function obstacleTo(
   source: Sighting,
@@ -222,6 +233,8 @@ function obstacleTo(
     return { kind: 'confirm', why: `a new cluster may already have been forced from ${chosen?.taskId}, which does not respond` };
   // That recovery was allowed when it began.
   if (isContinued(source, chosen)) return null;
+  if (listed.length === 0 && mayBeAbandoned(source, all, chosen))
+    return { kind: 'confirm', why: 'the remaining members may belong to different etcd clusters, and their data cannot be compared' };
   if (!isMajorityDead(source.view?.members ?? listed, idsOf(all)))
     return { kind: 'wait', why: 'a majority of the members may still be running' };
   const why = whyConfirmationIsNeeded(policy, source.usage ?? 'unknown');

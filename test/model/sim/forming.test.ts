@@ -3,12 +3,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { peerUrlOf } from '../../../src/domain/etcd/membership.ts';
+import { adviceFor } from '../../../src/domain/etcd/quorum-advice.ts';
 import { quorumLossPolicies } from '../../../src/domain/etcd/quorum-recovery.ts';
 import { isFormed, type ClusterContext } from '../../../src/machines/cluster/context.ts';
 import type { EtcdStart } from '../../../src/ports/node-shell.ts';
 import { loseHost } from '../../../src/sim/faults/hosts.ts';
 import { masterPlace } from '../../../src/sim/mesos/model.ts';
-import { followAdvice } from '../../../src/sim/operator.ts';
+import { followAdvice, readQuorumLoss } from '../../../src/sim/operator.ts';
 import { SimWorld } from '../../../src/sim/world.ts';
 import { isFullRun } from '../../support/extent.ts';
 
@@ -152,8 +153,8 @@ for (const isTakenOver of [false, true])
   });
 
 /** A world whose initial members run and respond to the daemon, but never reach each other. */
-async function separatedMembers(): Promise<SimWorld> {
-  const world = new SimWorld({ seed: 1, size: 3, agents: 3, onQuorumLoss: 'ask' });
+async function separatedMembers(onQuorumLoss = 'ask'): Promise<SimWorld> {
+  const world = new SimWorld({ seed: 1, size: 3, agents: 3, onQuorumLoss });
   world.startDaemon();
   assert.ok(await world.run(60_000, () => world.eventsOf('etcd.bootstrapping').length === 1));
   for (const a of world.containers.living) for (const b of world.containers.living) if (a !== b) world.network.cut(a.taskId, b.taskId);
@@ -180,11 +181,36 @@ test('the kill of empty initial members is repeated if Mesos did not receive it'
   world.end();
 });
 
-test('if the initial members of an earlier daemon cannot elect a leader, `recover` replaces them', async () => {
-  const world = await separatedMembers();
-  await takeOver(world);
-  assert.ok(await world.run(150_000, () => world.eventsOf('quorum.lost').length > 0));
-  world.recover();
+for (const onQuorumLoss of quorumLossPolicies)
+  test(`with "${onQuorumLoss}", the next daemon replaces initial members that cannot elect a leader`, async () => {
+    const world = await separatedMembers(onQuorumLoss);
+    await takeOver(world);
+    if (onQuorumLoss === 'ask') {
+      assert.ok(await world.run(150_000, () => world.eventsOf('quorum.lost').length > 0));
+      world.recover();
+    }
+    assert.ok(await world.run(150_000, () => world.isHealthy()), world.violations[0] ?? world.failedCheck() ?? '');
+    world.end();
+  });
+
+test('initial members that are unreachable only during the survey are replaced after the next one', async () => {
+  const world = await separatedMembers('auto');
+  const [{ taskId }] = world.containers.living;
+  await world.run(59_000, () => false);
+  world.network.cut(world.daemonPlace, taskId);
+  await world.run(8_000, () => false);
+  world.network.heal(world.daemonPlace, taskId);
+  assert.ok(await world.run(150_000, () => world.isHealthy()), world.violations[0] ?? world.failedCheck() ?? '');
+  world.end();
+});
+
+test('if an initial member hangs, the advice says to kill its container, which lets the bootstrap start again', async () => {
+  const world = await separatedMembers('auto');
+  const [{ taskId }] = world.containers.living;
+  world.containers.freeze(taskId, true);
+  assert.ok(await world.run(150_000, () => readQuorumLoss(world)?.hostsToKeepOff.length === 1));
+  assert.match(adviceFor(readQuorumLoss(world)).message, /only its container hangs, kill that container/);
+  world.kill(taskId);
   assert.ok(await world.run(150_000, () => world.isHealthy()), world.violations[0] ?? world.failedCheck() ?? '');
   world.end();
 });

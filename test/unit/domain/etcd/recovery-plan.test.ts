@@ -168,7 +168,7 @@ test('a choice that was never carried out ends once its cluster has elected a le
   );
 });
 
-test('members whose etcd has not started may still elect a leader, but not once they are being evicted', () => {
+test('members without a first leader may still elect a leader, but not once they are being evicted', () => {
   const situation = situationOf('ab', { listed: voters('abc') });
   const stepOf = (...sightings: Sighting[]) => planRecovery(situation, { hasQuorum: false, sightings, chosen: null }).step.kind;
   const absent = (taskId: string): Sighting => ({ taskId, local: 'absent' });
@@ -176,13 +176,22 @@ test('members whose etcd has not started may still elect a leader, but not once 
   for (const member of situation.members) member.isEvicting = true;
   assert.equal(stepOf(absent('a'), absent('b')), 'discard');
   assert.equal(stepOf(absent('a'), unjoined('b', 'abc')), 'discard');
-  assert.equal(stepOf(unjoined('a', 'abc'), unjoined('b', 'abc')), 'refuse');
+  assert.equal(stepOf(unjoined('a', 'abc'), unjoined('b', 'abc')), 'discard');
 });
 
-test('an operator may give up running members that have failed to elect a leader, but only once they are being evicted', () => {
-  const situation = situationOf('abc');
-  const survey = { hasQuorum: false, sightings: ['a', 'b', 'c'].map((taskId) => unjoined(taskId, 'abc')), chosen: null };
-  assert.equal(planRecovery(situation, survey, confirmation).step.kind, 'refuse');
-  for (const member of situation.members) member.isEvicting = true;
-  assert.deepEqual(planRecovery(situation, survey, confirmation).step, { kind: 'discard', taskIds: ['a', 'b', 'c'] });
+test('a recovered survivor that has no leader yet is kept, even if it was being evicted', () => {
+  const situation = situationOf('a');
+  situation.members[0].isEvicting = true;
+  const survey = { hasQuorum: false, sightings: [unjoined('a', 'a')], chosen: null };
+  for (const given of [null, confirmation]) assert.equal(planRecovery(situation, survey, given).step.kind, 'refuse');
+});
+
+test('a new daemon asks if it cannot tell whether a voter is from before or after the last recovery', () => {
+  const chosen = { taskId: 'a', clusterId: 'old' };
+  const b = responding('b', 80);
+  // The survivor may have been chosen twice, so `f` may belong to an older cluster as well as to a newer one.
+  for (const seen of [{ view: { hasJoined: true, members: voters('afg'), clusterId: 'other' } }, { local: 'present' }])
+    assert.equal(kindOf('bf', [b, { taskId: 'f', ...seen }], { chosen }), 'confirm');
+  assert.equal(kindOf('bf', [b, restarted('f')], { chosen }), 'force');
+  assert.equal(kindOf('bf', [b, responding('f', 1, { clusterId: 'new', revision: '9000' })], { chosen }), 'force');
 });
