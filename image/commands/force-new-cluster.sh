@@ -1,6 +1,8 @@
 #!/bin/bash
-# Restarts etcd as the only member of a new cluster, and prints the last revision that it held. etcd's `run` script does the work when it
-# finds the request file.
+# force-new-cluster [ID]: restarts etcd as the only member of a new cluster, and prints the last revision that it held. etcd's `run` script
+# does the work when it finds the request file. ID is the decimal id of the cluster to leave.
+leaves=${1:-}
+left=/run/regent/left-clusters
 request=/run/regent/force-new-cluster
 # Tells a later daemon that etcd is down because of this script, which it should then repeat.
 unfinished=/run/regent/rebuild-unfinished
@@ -9,7 +11,9 @@ unfinished=/run/regent/rebuild-unfinished
 leads() {
   fields=$(etcdctl --command-timeout=1s get /regent/serves -w fields 2>/dev/null)
   current=$(sed -n 's/^"Revision" : //p' <<< "$fields" | grep .) || return
-  printf %x "$(sed -n 's/^"ClusterID" : //p' <<< "$fields")" > /run/regent/forced-cluster-id
+  cluster=$(sed -n 's/^"ClusterID" : //p' <<< "$fields")
+  printf %x "$cluster" > /run/regent/forced-cluster-id
+  [ -z "$leaves" ] || [ "$leaves" = "$cluster" ] || echo "$leaves" >> $left
   cat /run/regent/survivor-revision 2>/dev/null || echo "$current"
 }
 
@@ -23,11 +27,13 @@ await_exit() {
   false
 }
 
-# Everything else that starts etcd takes this lock shared. A concurrent or late call changes nothing if an earlier recovery still has
-# its quorum, because new members may have joined. A first call skips this check, which takes a second without a quorum.
+# Everything else that starts etcd takes this lock shared. A concurrent or late call changes nothing if the member has already left that
+# cluster, or if an earlier recovery still has its quorum: new members may have joined. A first call skips the second check, which takes a
+# second without a quorum.
 exec 9> /run/regent/rebuilding
 if ! flock -n 9 || [ -e /run/regent/survivor-revision ]; then
   flock 9
+  if [ ! -e $unfinished ] && grep -qsxF -e "$leaves" $left; then exec cat /run/regent/survivor-revision; fi
   if leads; then
     rm -f $unfinished
     exec sv up etcd

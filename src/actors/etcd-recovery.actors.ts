@@ -50,6 +50,8 @@ export function defineRecoveryActors({ etcd, shell, store }: Pick<Ports, 'etcd' 
       return { hasQuorum: lists.some((listed) => listed !== undefined), sightings, chosen };
     }),
     saveSurvivor: effect<void, ChosenSurvivor>((survivor) => store.saveSurvivor(survivor)),
-    forceNewCluster: effect<string, ReachableNode>((node, signal) => shell.rebuildEtcd(node, signal)),
+    forceNewCluster: effect<string, ReachableNode & { leaves: string | null }>(({ leaves, ...node }, signal) =>
+      shell.rebuildEtcd(node, leaves, signal),
+    ),
   };
 }

@@ -86,8 +86,10 @@ export interface NodeShell {
   /**
    * Makes the container's etcd the only member of a new cluster with higher revisions; resolves to the last revision that it held.
    * A repeated call changes nothing while that cluster has a quorum.
+   *
+   * @param leaves the id of the cluster to leave, if it is known. Once the member has left it, the call changes nothing.
    */
-  rebuildEtcd(node: Node, signal: AbortSignal): Promise<string>;
+  rebuildEtcd(node: Node, leaves: string | null, signal: AbortSignal): Promise<string>;
   /** Whether a call of `rebuildEtcd` is running or has left etcd stopped, or else whether the member has data. etcd need not run. */
   probeEtcd(node: Node, signal: AbortSignal): Promise<LocalState>;
   /** Lists the etcd snapshots in the share, newest first. */

@@ -52,6 +52,8 @@ export interface SimContainer {
   isMember: boolean;
   /** Its etcd's revision before the last forced recovery. */
   survivorRevision?: string;
+  /** The ids of the etcd clusters that its member is known to have left. */
+  leftClusters?: readonly string[];
   /** The forced recovery that is running in it. It continues if its daemon dies. */
   rebuilding?: Promise<string> | undefined;
   /** How often its etcd has been restarted after an exit. */
@@ -389,7 +391,7 @@ export class SimContainers {
           }
           return isInitial ? { snapshot, skipped: [] } : null;
         }),
-      rebuildEtcd: (node, signal) => run(node, signal, [20, 100], (container) => this.#rebuild(container, from)),
+      rebuildEtcd: (node, leaves, signal) => run(node, signal, [20, 100], (container) => this.#rebuild(container, from, leaves)),
       probeEtcd: (node, signal) =>
         run(node, signal, [3, 30], ({ taskId, rebuilding }) => {
           if (this.#etcd.unfinished.has(taskId)) return rebuilding === undefined ? 'failed' : 'recovering';
@@ -540,16 +542,18 @@ export class SimContainers {
   }
 
   /** As in force-new-cluster.sh, a concurrent or late call changes nothing while an earlier recovery has its quorum. */
-  #rebuild(container: SimContainer, daemon: Place): Promise<string> | string {
-    const { taskId, survivorRevision, rebuilding } = container;
+  #rebuild(container: SimContainer, daemon: Place, leaves: string | null): Promise<string> | string {
+    const { taskId, survivorRevision, rebuilding, leftClusters = [] } = container;
     if (rebuilding !== undefined) return rebuilding;
-    if (survivorRevision !== undefined && this.#etcd.rightToldBy(taskId) !== undefined) return survivorRevision;
+    const isLate = leaves !== null && leftClusters.includes(leaves) && !this.#etcd.unfinished.has(taskId);
+    if (survivorRevision !== undefined && (isLate || this.#etcd.rightToldBy(taskId) !== undefined)) return survivorRevision;
     this.#etcd.beginRebuild(taskId, daemon);
     const finish = async (): Promise<string> => {
       await this.#wait(this.#random.int(80, 800) + this.slowRebuildMs);
       while (container.frozen) await this.#wait(100);
       container.rebuilding = undefined;
       container.survivorRevision = this.#etcd.rebuild(taskId);
+      if (leaves !== null) container.leftClusters = [...leftClusters, leaves];
       return container.survivorRevision;
     };
     container.rebuilding = finish();

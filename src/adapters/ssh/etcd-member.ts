@@ -43,8 +43,8 @@ export function etcdMemberCommands(pool: ConnectionPool, snapshotKey: string): E
       return report.trim() === '' ? null : (JSON.parse(report) as EtcdSeed);
     },
 
-    async rebuildEtcd(node, signal) {
-      return (await pool.run(node, 'forcing a new etcd cluster', script('force-new-cluster'), signal)).trim();
+    async rebuildEtcd(node, leaves, signal) {
+      return (await pool.run(node, 'forcing a new etcd cluster', script('force-new-cluster', leaves ?? ''), signal)).trim();
     },
 
     async probeEtcd(node, signal) {

@@ -68,7 +68,8 @@ export interface Confirmation {
 }
 
 export type RecoveryStep =
-  | { readonly kind: 'force'; readonly survivor: ChosenSurvivor }
+  /** `leaves` is the survivor's cluster, unless that is a guess. It lets the container ignore a request that arrives too late. */
+  | { readonly kind: 'force'; readonly survivor: ChosenSurvivor; readonly leaves: string | null }
   /** No voter is left. These members are killed, so that a new cluster can start from the newest snapshot. */
   | { readonly kind: 'discard'; readonly taskIds: readonly string[] }
   /** `wait`: a majority may exist. `confirm`: an operator must accept the loss. `refuse`: nothing can be recovered from at present. */
@@ -145,8 +146,15 @@ const isContinued = (seen: Sighting, chosen: ChosenSurvivor | null): boolean =>
 /** A source whose etcd is down names no cluster. It leaves the one that was stored, or else that of the other members. */
 function forceFrom(source: Sighting, all: readonly Sighting[], chosen: ChosenSurvivor | null): RecoveryStep {
   const stored = isContinued(source, chosen) ? chosen?.clusterId : null;
-  const clusterId = clusterOf(source) ?? stored ?? all.flatMap((seen) => clusterOf(seen) ?? [])[0] ?? null;
-  return { kind: 'force', survivor: { taskId: source.taskId, clusterId, ...(source.status && { raftTerm: source.status.raftTerm }) } };
+  // Near the end of a recovery, it already names the new cluster.
+  const own = hasBegun(source) && source.view?.members.length === 1 ? null : clusterOf(source);
+  const leaves = own ?? stored ?? null;
+  const clusterId = leaves ?? all.flatMap((seen) => clusterOf(seen) ?? [])[0] ?? null;
+  return {
+    kind: 'force',
+    survivor: { taskId: source.taskId, clusterId, ...(source.status && { raftTerm: source.status.raftTerm }) },
+    leaves,
+  };
 }
 
 /** Whether the choice was never carried out, and its survivor has since taken part in an election of the same cluster. */

@@ -37,10 +37,12 @@ type RecoveryContext = RecoveryInput & { survey: RecoverySurvey | null; plan: Re
 
 const planOf = ({ plan }: RecoveryContext): RecoveryPlan => required(plan, 'a plan');
 
-function survivorOf(context: RecoveryContext): ChosenSurvivor {
+function forceOf(context: RecoveryContext): Extract<RecoveryStep, { kind: 'force' }> {
   const { step } = planOf(context);
-  return required(step.kind === 'force' ? step.survivor : null, 'a survivor');
+  return required(step.kind === 'force' ? step : null, 'a survivor');
 }
+
+const survivorOf = (context: RecoveryContext): ChosenSurvivor => forceOf(context).survivor;
 
 const onError = {
   target: 'failed',
@@ -54,7 +56,7 @@ export const recoveryMachine = setup({
     surveyMembers: promiseSlot<RecoverySurvey, { endpoints: readonly ReachableNode[]; needsUsage: boolean }>('surveyMembers'),
     saveSurvivor: promiseSlot<void, ChosenSurvivor>('saveSurvivor'),
     /** Resolves to the last revision that the survivor held. */
-    forceNewCluster: promiseSlot<string, ReachableNode>('forceNewCluster'),
+    forceNewCluster: promiseSlot<string, ReachableNode & { leaves: string | null }>('forceNewCluster'),
   },
   actions: {
     announceLoss: enqueueActions(({ context, enqueue }) => {
@@ -123,11 +125,11 @@ export const recoveryMachine = setup({
       invoke: {
         id: 'forceNewCluster',
         src: 'forceNewCluster',
-        input: ({ context }) =>
-          required(
-            context.endpoints.find(({ taskId }) => taskId === survivorOf(context).taskId),
-            "the survivor's address",
-          ),
+        input: ({ context }) => {
+          const { survivor, leaves } = forceOf(context);
+          const node = context.endpoints.find(({ taskId }) => taskId === survivor.taskId);
+          return { ...required(node, "the survivor's address"), leaves };
+        },
         onDone: { target: 'recovered', actions: { type: 'reportSuccess', params: ({ event }) => event.output } },
         onError,
       },

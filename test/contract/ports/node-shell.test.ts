@@ -35,6 +35,9 @@ interface World {
   etcdRuns(): boolean;
   /** Freezes etcd, so that it ignores a request to stop. */
   freezeEtcd(): void;
+  resumeEtcd(): void;
+  /** The id of the member's etcd cluster, which must have a quorum. */
+  clusterId(): string;
   /** Adds a voter that never starts, which only the real etcd allows. */
   loseQuorum?(): void;
   putIntoEtcd(key: string, value: string): void;
@@ -150,7 +153,7 @@ function cases(makeWorld: () => Promise<World>): void {
 
   test('a new cluster can be forced from a frozen etcd, and its container survives', async () => {
     world.freezeEtcd();
-    await world.until(shell.rebuildEtcd(node(), never));
+    await world.until(shell.rebuildEtcd(node(), null, never));
     await waitFor('etcd runs', () => world.etcdRuns());
     assert.deepEqual(events, []);
   });
@@ -160,7 +163,7 @@ function cases(makeWorld: () => Promise<World>): void {
     try {
       for (let time = 1; time <= 3; time += 1) {
         world.loseQuorum?.();
-        await world.until(shell.rebuildEtcd(node(), AbortSignal.timeout(20_000)));
+        await world.until(shell.rebuildEtcd(node(), null, AbortSignal.timeout(20_000)));
       }
     } finally {
       world.keepEtcdUp(false);
@@ -169,7 +172,7 @@ function cases(makeWorld: () => Promise<World>): void {
   });
 
   test('overlapping and late requests force one new cluster, until that loses its quorum too', async () => {
-    const force = (): Promise<string> => shell.rebuildEtcd(node(), never);
+    const force = (): Promise<string> => shell.rebuildEtcd(node(), null, never);
     world.loseQuorum?.();
     // Each recovery raises the revision.
     const [first, second] = await world.until(Promise.all([force(), force()]));
@@ -180,11 +183,26 @@ function cases(makeWorld: () => Promise<World>): void {
     assert.ok(BigInt(await world.until(force())) > BigInt(first));
   });
 
+  test('a late request leaves the new cluster alone, even if its member does not respond', async () => {
+    const left = world.clusterId();
+    world.loseQuorum?.();
+    const revision = await world.until(shell.rebuildEtcd(node(), left, never));
+    const forced = world.clusterId();
+    world.freezeEtcd();
+    assert.equal(await world.until(shell.rebuildEtcd(node(), left, never)), revision);
+    world.resumeEtcd();
+    assert.equal(world.clusterId(), forced);
+    if (world.loseQuorum === undefined) return;
+    world.loseQuorum();
+    await world.until(shell.rebuildEtcd(node(), forced, never));
+    assert.notEqual(world.clusterId(), forced);
+  });
+
   test('a container survives a failure to force a new cluster, and the next attempt succeeds', async () => {
     world.loseQuorum?.();
     world.breakEtcd(true);
     await world.until(
-      shell.rebuildEtcd(node(), never).then(
+      shell.rebuildEtcd(node(), null, never).then(
         () => undefined,
         () => undefined,
       ),
@@ -198,7 +216,7 @@ function cases(makeWorld: () => Promise<World>): void {
       assert.equal(await hasFailed(), true);
     }
     world.breakEtcd(false);
-    await Promise.all([shell, world.daemon()].map((each) => world.until(each.rebuildEtcd(node(), never))));
+    await Promise.all([shell, world.daemon()].map((each) => world.until(each.rebuildEtcd(node(), null, never))));
     await waitFor('etcd runs', () => world.etcdRuns());
     assert.equal(await world.until(shell.probeEtcd(node(), never)), 'present');
   });
@@ -400,6 +418,8 @@ async function simulated(): Promise<World> {
     hosts: () => containers.all.get(current)?.hosts ?? '',
     etcdRuns: () => etcd.runs(current),
     freezeEtcd: () => undefined,
+    resumeEtcd: () => undefined,
+    clusterId: () => etcd.clusterIdOf(current) ?? assert.fail('etcd does not run'),
     breakEtcd: () => undefined,
     keepEtcdUp: () => undefined,
     putIntoEtcd: () => undefined,
@@ -461,6 +481,8 @@ async function real(): Promise<World> {
     },
     hosts: () => inside('cat /etc/hosts'),
     freezeEtcd: () => void inside('sv pause etcd'),
+    resumeEtcd: () => void inside('sv cont etcd'),
+    clusterId: () => /"ClusterID" : (\d+)/.exec(inside('etcdctl get /absent -w fields'))?.[1] ?? assert.fail('no cluster id'),
     loseQuorum: () => void inside('etcdctl member add absent --peer-urls=https://127.0.0.1:1'),
     putIntoEtcd: (key, value) => void inside(`etcdctl put ${key} ${value}`),
     readEtcd: (key) => inside(`etcdctl get ${key} --print-value-only`),

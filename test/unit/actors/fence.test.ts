@@ -84,7 +84,7 @@ const effects: readonly (readonly [name: string, act: (ports: ReturnType<typeof 
         signal,
       ),
   ],
-  ['rebuildEtcd', ({ shell }) => shell.rebuildEtcd(node, signal)],
+  ['rebuildEtcd', ({ shell }) => shell.rebuildEtcd(node, null, signal)],
   ['writeHosts', ({ shell }) => shell.writeHosts(node, '', signal)],
   ['startJupyter', ({ shell }) => shell.startJupyter(node, signal)],
   ['stopJupyter', ({ shell }) => shell.stopJupyter(node, signal)],

@@ -46,7 +46,7 @@ test('the survivor is the most up-to-date living voter, and only other hosts wit
 
 test('without an operator, a new cluster is forced only if the majority is dead and unresponsive, and the policy allows it', () => {
   const left = [responding('a', 7), responding('b', 8)];
-  assert.deepEqual(plan('ab', left).step, { kind: 'force', survivor: { taskId: 'b', clusterId: 'old', raftTerm: '2' } });
+  assert.deepEqual(plan('ab', left).step, { kind: 'force', survivor: { taskId: 'b', clusterId: 'old', raftTerm: '2' }, leaves: 'old' });
   assert.equal(kindOf('abc', left), 'wait');
   assert.equal(kindOf('ab', left, { hasQuorum: true }), 'wait');
   assert.equal(kindOf('ab', left, { policy: 'ask' }), 'confirm');
@@ -194,4 +194,12 @@ test('a new daemon asks if it cannot tell whether a voter is from before or afte
     assert.equal(kindOf('bf', [b, { taskId: 'f', ...seen }], { chosen }), 'confirm');
   assert.equal(kindOf('bf', [b, restarted('f')], { chosen }), 'force');
   assert.equal(kindOf('bf', [b, responding('f', 1, { clusterId: 'new', revision: '9000' })], { chosen }), 'force');
+});
+
+test('a request names the cluster that the survivor is to leave, but neither a guess nor the cluster that it is forming', () => {
+  const chosen = { taskId: 'a', clusterId: 'old' };
+  const forming = { taskId: 'a', local: 'recovering', view: { hasJoined: false, members: voters('a'), clusterId: 'new' } };
+  assert.deepEqual(plan('a', [forming], { chosen }).step, { kind: 'force', survivor: chosen, leaves: 'old' });
+  const down = [{ taskId: 'a', local: 'present' }, responding('b', 8)];
+  assert.deepEqual(plan('ab', down, { confirmation: { taskId: 'a' } }).step, { kind: 'force', survivor: chosen, leaves: null });
 });
