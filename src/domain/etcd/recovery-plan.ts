@@ -102,7 +102,7 @@ export function planRecovery(situation: Situation, survey: RecoverySurvey, confi
   const hostOf = (seen?: Sighting): string | null => situation.members.find(({ taskId }) => taskId === seen?.taskId)?.hostname ?? null;
   const hosts = new Set(all.filter(isMissing).flatMap((seen) => hostOf(seen) ?? []));
   const step = (): RecoveryStep => {
-    if (survey.hasQuorum) return { kind: 'wait', why: 'a majority of the members responds' };
+    if (survey.hasQuorum || isSoleVoter(source)) return majorityResponds;
     const busy = all.find((seen) => seen !== source && seen.local === 'recovering' && hasBegun(seen));
     if (busy !== undefined) return refuse(`the recovery of ${busy.taskId} is unfinished; wait, or kill that container`);
     if (source !== undefined)
@@ -131,6 +131,7 @@ export function planRecovery(situation: Situation, survey: RecoverySurvey, confi
   };
 }
 
+export const majorityResponds: RecoveryStep = { kind: 'wait', why: 'a majority of the members responds' };
 const refuse = (why: string): RecoveryStep => ({ kind: 'refuse', why });
 const idsOf = (members: readonly { readonly taskId: string }[]): readonly string[] => members.map(({ taskId }) => taskId);
 const isAmong = (members: readonly ListedMember[], taskId: string | undefined): boolean => members.some(({ name }) => name === taskId);
@@ -138,6 +139,9 @@ const clusterOf = ({ status, view }: Sighting): string | null => status?.cluster
 const isMissing = (seen?: Sighting): boolean => (seen?.status ?? seen?.view ?? seen?.local) === undefined;
 /** Whether a recovery has stopped this member. One that serves clients again has completed it. */
 const hasBegun = ({ status, local }: Sighting): boolean => status === undefined && (local === 'recovering' || local === 'failed');
+
+/** Whether it responds, and is a majority by itself, as after a recovery. */
+const isSoleVoter = (seen?: Sighting): boolean => seen?.status !== undefined && canLose(seen.view?.members ?? [], [seen.taskId], []);
 
 /** Whether it is the one whose recovery is under way. Release 0.7.0 stored no survivor. */
 const isContinued = (seen: Sighting, chosen: ChosenSurvivor | null): boolean =>

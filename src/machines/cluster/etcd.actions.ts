@@ -21,6 +21,8 @@ export const etcdActions = {
 
   raiseQuorumLost: cluster.raise({ type: 'quorum.lost' }),
 
+  notifyQuorumRegained: cluster.sendTo('recovery', { type: 'quorum.regained' }),
+
   noteSurvey: assignWith(({ context }, { survey }: RecoveryOutput) => ({ survey: survey ?? context.survey })),
 
   forgetSurvey: cluster.assign({ survey: null }),

@@ -126,7 +126,7 @@ export const membership = chart.createStateConfig({
           meta: rebuildingLabel,
           description: 'An operator confirms that the unresponsive members are permanently gone, which Mesos cannot know.',
           // The survivor may lead before the command returns, and its result must still be reported.
-          on: { 'leader.settled': {} },
+          on: { 'leader.settled': { actions: 'notifyQuorumRegained' } },
           invoke: {
             ...recovery,
             onDone: [

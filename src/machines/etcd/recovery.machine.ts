@@ -4,6 +4,7 @@
  */
 import { assign, enqueueActions, sendParent, setup } from 'xstate';
 import {
+  majorityResponds,
   planRecovery,
   type ChosenSurvivor,
   type Confirmation,
@@ -15,6 +16,7 @@ import {
 import { createEvent } from '../../domain/events/catalog.ts';
 import type { ReachableNode } from '../../domain/mesos/observations.ts';
 import { delaysOf } from '../shared/delays.ts';
+import type { ClusterToRecovery } from '../shared/events.ts';
 import { advice, waiting, type StateMeta } from '../shared/labels.ts';
 import { required } from '../shared/params.ts';
 import { reported, timedOut } from '../shared/report.ts';
@@ -51,7 +53,13 @@ const onError = {
 const onTimeout = { target: 'failed', actions: { type: 'reportFailure', params: timedOut } } as const;
 
 export const recoveryMachine = setup({
-  types: { input: {} as RecoveryInput, context: {} as RecoveryContext, output: {} as RecoveryOutput, meta: {} as StateMeta },
+  types: {
+    input: {} as RecoveryInput,
+    context: {} as RecoveryContext,
+    events: {} as ClusterToRecovery,
+    output: {} as RecoveryOutput,
+    meta: {} as StateMeta,
+  },
   actors: {
     surveyMembers: promiseSlot<RecoverySurvey, { endpoints: readonly ReachableNode[]; needsUsage: boolean }>('surveyMembers'),
     saveSurvivor: promiseSlot<void, ChosenSurvivor>('saveSurvivor'),
@@ -99,6 +107,7 @@ export const recoveryMachine = setup({
         },
         onError,
       },
+      on: { 'quorum.regained': 'unnecessary' },
       after: { surveyMs: onTimeout },
     },
     choosingStep: {
@@ -117,6 +126,7 @@ export const recoveryMachine = setup({
         onDone: 'forcingNewCluster',
         onError,
       },
+      on: { 'quorum.regained': 'unnecessary' },
       after: { storeMs: onTimeout },
     },
     forcingNewCluster: {
@@ -138,6 +148,11 @@ export const recoveryMachine = setup({
     recovered: { type: 'final' },
     noSurvivor: { type: 'final', description: 'The cluster chart kills what is left, and etcd starts from the newest snapshot.' },
     deferred: { type: 'final', description: 'The plan allows nothing yet.' },
+    unnecessary: {
+      type: 'final',
+      description: 'etcd has a leader again, perhaps through an earlier attempt. A confirmation does not apply to that cluster.',
+      entry: assign({ plan: { survivor: null, hostsToKeepOff: [], possiblyAhead: [], step: majorityResponds } }),
+    },
     failed: { type: 'final', entry: assign({ plan: null }) },
   },
 });

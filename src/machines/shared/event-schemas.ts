@@ -13,6 +13,7 @@ import type {
   ClusterToFailover,
   ClusterToMarker,
   ClusterToMembership,
+  ClusterToRecovery,
   ClusterToRoster,
   ClusterToSnapshots,
   ClusterToStorage,
@@ -31,6 +32,7 @@ type KnownEvent =
   | ClusterToFailover
   | ClusterToMarker
   | ClusterToMembership
+  | ClusterToRecovery
   | ClusterToRoster
   | ClusterToSnapshots
   | ClusterToStorage
@@ -203,6 +205,7 @@ const fields: Fields = {
   'pressure.failed': { error: text },
   'pressure.measured': { resource: oneOf('cpu', 'disk'), waitMsPerS: amount, isSevere: flag },
   'quorum.lost': {},
+  'quorum.regained': {},
   'roster.changed': {
     roster: record({ placement: oneOf(...kernelPlacements), hosts: list(record({ taskId: text, address: text, accepts: flag })) }),
   },

@@ -159,6 +159,8 @@ export type ClusterToMarker = { type: 'clients.changed'; clients: readonly Share
 /** Snapshots → cluster. */
 export type SnapshotsToCluster = { type: 'snapshots.kept'; kept: readonly Snapshot[] } | Decided;
 /** Cluster → snapshots. */
+export type ClusterToRecovery = { type: 'quorum.regained' };
+
 export type ClusterToSnapshots =
   | { type: 'nodes.changed'; nodes: readonly ReachableNode[] }
   | { type: 'etcd.identified'; clusterId: string; leader: string }

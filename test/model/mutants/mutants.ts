@@ -532,8 +532,8 @@ export const mutants: readonly Mutant[] = [
     'etcd/recovery-plan',
     'rebuilt-blindly',
     'a new cluster is forced although a majority responds',
-    "    if (survey.hasQuorum) return { kind: 'wait', why: 'a majority of the members responds' };\n",
-    '',
+    'survey.hasQuorum || isSoleVoter(source)',
+    'isSoleVoter(source)',
   ),
   domain(
     'etcd/recovery-plan',

@@ -203,6 +203,15 @@ const regressions: readonly Regression[] = [
     world: { seed: 59, size: 3, agents: 3, gateways: 1, standbys: 0 },
     strikes: [{ atMs: 1467, fault: 'power-cut-hosts', seed: 467221 }],
   },
+  {
+    what: 'a confirmation does not apply to the cluster that an earlier recovery forms during its survey',
+    world: { seed: 310001996, size: 3, agents: 5, gateways: 1, standbys: 0 },
+    strikes: [
+      { atMs: 20099, fault: 'freeze-daemon', seed: 197885391 },
+      { atMs: 22068, fault: 'interrupt-recovery', seed: 949603974 },
+      { atMs: 41222, fault: 'slow-host', seed: 2137699261 },
+    ],
+  },
 ];
 
 for (const { what, world, strikes } of regressions) {

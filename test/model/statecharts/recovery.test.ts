@@ -44,7 +44,7 @@ const hasData = ({ local }: Sighting): boolean => local !== undefined && local !
 
 describeStatechart(recoveryMachine, {
   inputs: [...quorumLossPolicies.map((policy) => inputOf(policy, null)), inputOf('auto', { taskId: null }), inputOf('auto', { taskId: 'b' })],
-  events: () => [],
+  events: () => [{ type: 'quorum.regained' }],
   answers: {
     surveyMembers: () => [...surveys, { ...surveys[0], hasQuorum: true }],
     saveSurvivor: () => [undefined],
@@ -52,7 +52,7 @@ describeStatechart(recoveryMachine, {
   },
   requireComplete: true,
   rests: [],
-  ends: ['recovered', 'noSurvivor', 'deferred', 'failed'],
+  ends: ['recovered', 'noSurvivor', 'deferred', 'unnecessary', 'failed'],
   laws: {
     "the survivor is stored, with its cluster's id, before it is touched": () => (step) => {
       const taskId = forcedIn(step);
@@ -64,6 +64,11 @@ describeStatechart(recoveryMachine, {
     },
     'nothing is forced or discarded while etcd has a quorum': () => (step) => {
       if (forcedIn(step) !== undefined || discards(step)) assert.equal(contextOf(step).survey.hasQuorum, false);
+    },
+    'a leader ends the attempt, unless the survivor has been touched': () => (step) => {
+      if (step.move?.kind !== 'event') return;
+      if (step.from.matches('forcingNewCluster')) assert.ok(step.to.matches('forcingNewCluster'));
+      else assert.equal((step.to.output as RecoveryOutput).step?.kind, 'wait');
     },
     'a recovery that may be running is never joined by a second one': () => (step) => {
       const taskId = forcedIn(step);

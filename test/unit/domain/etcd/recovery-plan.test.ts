@@ -203,3 +203,8 @@ test('a request names the cluster that the survivor is to leave, but neither a g
   const down = [{ taskId: 'a', local: 'present' }, responding('b', 8)];
   assert.deepEqual(plan('ab', down, { confirmation: { taskId: 'a' } }).step, { kind: 'force', survivor: chosen, leaves: null });
 });
+
+test('the only voter of a cluster is a majority if it responds, even if the survey could not list the members', () => {
+  const members = [...voters('a'), { ...voters('f')[0], isLearner: true }];
+  assert.equal(kindOf('af', [{ ...responding('a', 2), view: { hasJoined: true, members } }], { confirmation }), 'wait');
+});
