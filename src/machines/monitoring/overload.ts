@@ -10,7 +10,7 @@ import { required } from '../shared/params.ts';
 
 /** The delays that an overload stretches, by chart. A fencing delay must not be among them: it follows from the lease alone. */
 const stretchedDelays: Readonly<Record<string, readonly string[]>> = {
-  cluster: ['awaitReportsMs', 'publishNamesMs', 'rebuildMs', 'storeMs', 'transferLeadershipMs'],
+  cluster: ['awaitReportsMs', 'publishNamesMs', 'storeMs', 'transferLeadershipMs'],
   container: ['provisionMs', 'retryMs', 'startEtcdMs', 'storeMs'],
   failover: [
     'grantLeaseMs',

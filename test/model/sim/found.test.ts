@@ -212,6 +212,16 @@ const regressions: readonly Regression[] = [
       { atMs: 41222, fault: 'slow-host', seed: 2137699261 },
     ],
   },
+  {
+    what: 'the death of a recovered survivor on an overloaded host is detected without a stretched delay',
+    world: { seed: 330001924, size: 7, agents: 3, gateways: 3, standbys: 0 },
+    strikes: [
+      { atMs: 50927, fault: 'kill-daemon', seed: 381931883 },
+      { atMs: 54626, fault: 'kill-majority', seed: 1420248174 },
+      { atMs: 55683, fault: 'slow-host', seed: 1230012972 },
+      { atMs: 71945, fault: 'crash-survivor', seed: 1395498643 },
+    ],
+  },
 ];
 
 for (const { what, world, strikes } of regressions) {
