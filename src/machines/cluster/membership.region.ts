@@ -125,8 +125,12 @@ export const membership = chart.createStateConfig({
         recovering: {
           meta: rebuildingLabel,
           description: 'An operator confirms that the unresponsive members are permanently gone, which Mesos cannot know.',
-          // The survivor may lead before the command returns, and its result must still be reported.
-          on: { 'leader.settled': { actions: 'notifyQuorumRegained' } },
+          on: {
+            // The survivor may lead before the command returns, and its result must still be reported.
+            'leader.settled': { actions: 'notifyQuorumRegained' },
+            // A repeated command shares this attempt's result, unless it names a survivor.
+            'etcd.recover': { guard: ({ event }) => event.taskId === null },
+          },
           invoke: {
             ...recovery,
             onDone: [

@@ -89,6 +89,19 @@ for (const onQuorumLoss of ['accept-loss', 'auto', 'ask'])
     await assertKept(world, source);
   });
 
+test('a repeated `recover` joins the attempt that is running', async () => {
+  const world = await usedWorld({ onQuorumLoss: 'ask' });
+  const [survivor, ...others] = tasksOf(world);
+  for (const taskId of others) world.kill(taskId);
+  await reach(world, () => readQuorumLoss(world) !== undefined);
+  world.recover();
+  await reach(world, () => world.etcd.unfinished.size > 0);
+  world.recover();
+  await reach(world, () => world.isHealthy());
+  assert.deepEqual([sourcesOf(world), world.eventsOf('quorum.recovery_failed')], [[survivor], []]);
+  world.end();
+});
+
 test('the stored choice holds while its survivor is cut off from the next daemon', async () => {
   const world = await usedWorld({ size: 5, onQuorumLoss: 'accept-loss' });
   for (const taskId of tasksOf(world).slice(2)) world.kill(taskId);
