@@ -32,8 +32,9 @@ export interface Sighting {
 export interface ChosenSurvivor {
   readonly taskId: string;
   readonly clusterId: string | null;
-  /** Its Raft term in that cluster, if it reported one. */
+  /** Its Raft term and index in that cluster, if it reported them. */
   readonly raftTerm?: string;
+  readonly raftIndex?: string;
 }
 
 /** The result of polling the members and the store. */
@@ -120,7 +121,9 @@ export function planRecovery(situation: Situation, survey: RecoverySurvey, confi
     const learner = all.find((seen) => !isEmpty(seen));
     const needsPolicy = confirmation === null && (learner !== undefined || situation.policy === 'ask');
     const why = needsPolicy ? whyConfirmationIsNeeded(situation.policy, learner?.usage ?? 'unknown') : null;
-    return why === null ? { kind: 'discard', taskIds: idsOf(all.filter((seen) => !isMissing(seen))) } : { kind: 'confirm', why };
+    if (why !== null) return { kind: 'confirm', why };
+    const canElect = confirmation === null && all.some((seen) => seen.view !== undefined && mayElect(seen, all, situation.listed));
+    return { kind: 'discard', taskIds: killsPerSurvey(idsOf(all.filter((seen) => !isMissing(seen))), canElect) };
   };
   return {
     survivor: source?.taskId ?? null,
@@ -154,23 +157,33 @@ function forceFrom(source: Sighting, all: readonly Sighting[], chosen: ChosenSur
   const own = hasBegun(source) && source.view?.members.length === 1 ? null : clusterOf(source);
   const leaves = own ?? stored ?? null;
   const clusterId = leaves ?? all.flatMap((seen) => clusterOf(seen) ?? [])[0] ?? null;
+  const { raftTerm, raftIndex } = source.status ?? {};
   return {
     kind: 'force',
-    survivor: { taskId: source.taskId, clusterId, ...(source.status && { raftTerm: source.status.raftTerm }) },
+    survivor: { taskId: source.taskId, clusterId, ...(raftTerm && { raftTerm }), ...(raftIndex && { raftIndex }) },
     leaves,
   };
 }
 
-/** Whether the choice was never carried out, and its survivor has since taken part in an election of the same cluster. */
+/** Whether the choice was never carried out, and its survivor has since seen an election or a write in the same cluster. */
 function isObsolete(chosen: ChosenSurvivor | null, all: readonly Sighting[]): boolean {
   const status = all.find(({ taskId }) => taskId === chosen?.taskId)?.status;
   if (chosen?.raftTerm === undefined || status?.clusterId !== chosen.clusterId) return false;
-  return BigInt(status.raftTerm) > BigInt(chosen.raftTerm);
+  const hasNewEntries = chosen.raftIndex !== undefined && BigInt(status.raftIndex ?? 0) > BigInt(chosen.raftIndex);
+  return hasNewEntries || BigInt(status.raftTerm) > BigInt(chosen.raftTerm);
 }
 
 /** Whether it is known to hold no write of a client. */
 export function isEmpty(seen: Sighting): boolean {
   return seen.status === undefined && !hasBegun(seen) && (seen.view === undefined ? seen.local === 'absent' : !seen.view.hasJoined);
+}
+
+/**
+ * The empty members that one survey allows Regent to kill. If they can still elect a leader, they may accept a write before the kill
+ * arrives. Only one is killed then, so that the next survey finds that write in another.
+ */
+export function killsPerSurvey(taskIds: readonly string[], canElect: boolean): readonly string[] {
+  return canElect ? taskIds.slice(0, 1) : taskIds;
 }
 
 function isLearner(seen: Sighting, listed: readonly ListedMember[]): boolean {

@@ -14,7 +14,7 @@ import {
   type SparedMember,
   type WantedMember,
 } from '../../domain/etcd/membership.ts';
-import { isEmpty, type RecoverySurvey } from '../../domain/etcd/recovery-plan.ts';
+import { isEmpty, killsPerSurvey, type RecoverySurvey } from '../../domain/etcd/recovery-plan.ts';
 import { delaysOf } from '../shared/delays.ts';
 import { limits } from '../shared/limits.ts';
 import { required, withEvent, type EventOf } from '../shared/params.ts';
@@ -99,10 +99,10 @@ export const membershipMachine = setup({
       taskIds: context.wanted.map((container) => container.taskId),
       initialCluster: initialCluster(context.wanted),
     })),
-    notifyFormationFailed: sendParent(({ context }): MembershipToCluster => ({
-      type: 'membership.formationFailed',
-      taskIds: context.initialMembers.map((container) => container.taskId),
-    })),
+    notifyFormationFailed: sendParent(({ context }): MembershipToCluster => {
+      const survivors = remaining(context, context.endpoints).map(({ taskId }) => taskId);
+      return { type: 'membership.formationFailed', taskIds: killsPerSurvey(survivors, survivors.length >= quorum(context.size)) };
+    }),
     /** Reports the current step, unless it was reported recently. Retries therefore do not flood the event log. */
     reportMembershipStep: enqueueActions(({ context, enqueue }) => {
       const event = eventOf(context.step);

@@ -1,7 +1,7 @@
 // @tags ci
 /** Faults while a cluster is forming. */
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
+import { mock, test } from 'node:test';
 import { peerUrlOf } from '../../../src/domain/etcd/membership.ts';
 import { adviceFor } from '../../../src/domain/etcd/quorum-advice.ts';
 import { quorumLossPolicies } from '../../../src/domain/etcd/quorum-recovery.ts';
@@ -203,6 +203,35 @@ test('initial members that are unreachable only during the survey are replaced a
   assert.ok(await world.run(150_000, () => world.isHealthy()), world.violations[0] ?? world.failedCheck() ?? '');
   world.end();
 });
+
+for (const isTakenOver of [false, true])
+  test(`initial members that elect a leader just after ${isTakenOver ? "the next daemon's" : 'the'} survey keep their writes`, async () => {
+    const world = await separatedMembers('auto');
+    world.etcdClients.leave();
+    const initial = world.containers.living.map(({ taskId }) => taskId);
+    if (isTakenOver) await takeOver(world);
+    // The kills are on their way, and reach the containers only after a write.
+    const { containers } = world;
+    const killed: string[] = [];
+    const kill = mock.method(world.safety, 'kill', (_, taskId) => {
+      killed.push(taskId);
+      world.network.freeze(masterPlace);
+    });
+    assert.ok(await world.run(150_000, () => killed.length > 0));
+    for (const a of initial) for (const b of initial) world.network.heal(a, b);
+    world.network.freeze(world.daemonPlace);
+    world.reconsider();
+    assert.ok(await world.run(3_000, () => world.leader !== null));
+    world.etcd.step(world.leader, 'key', () => 'value');
+    await world.run(200, () => false);
+    kill.mock.restore();
+    world.healAll();
+    await world.run(1_000, () => false);
+    assert.ok(containers.living.filter(({ taskId }) => initial.includes(taskId)).length < 3, 'no kill was on its way');
+    assert.ok(await world.run(150_000, () => world.isHealthy()), world.violations[0] ?? world.failedCheck() ?? '');
+    assert.equal(world.truth()?.keys.get('key'), 'value');
+    world.end();
+  });
 
 test('if an initial member hangs, the advice says to kill its container, which lets the bootstrap start again', async () => {
   const world = await separatedMembers('auto');

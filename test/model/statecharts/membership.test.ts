@@ -187,7 +187,9 @@ describeStatechart(membershipMachine, {
           answered?.slot === 'surveyMembers' &&
           move?.kind === 'answer' &&
           ((from.context as Context).wanted.length === 0 || emptySurveys.some((survey) => isDeepStrictEqual(survey, move.output)));
-        assert.deepEqual(failed?.['taskIds'], isEmpty ? initialMembers : undefined);
+        const survivors = (from.context as Context).wanted.flatMap(({ taskId }) => (initialMembers?.includes(taskId) ? taskId : []));
+        // Two could still elect a leader, so each survey allows one kill.
+        assert.deepEqual(failed?.['taskIds'], isEmpty ? survivors.slice(0, 1) : undefined);
         if (failed !== undefined) {
           failedAtMs = atMs;
           assert.ok(to.matches({ forming: 'retryingBootstrap' }));

@@ -46,7 +46,11 @@ test('the survivor is the most up-to-date living voter, and only other hosts wit
 
 test('without an operator, a new cluster is forced only if the majority is dead and unresponsive, and the policy allows it', () => {
   const left = [responding('a', 7), responding('b', 8)];
-  assert.deepEqual(plan('ab', left).step, { kind: 'force', survivor: { taskId: 'b', clusterId: 'old', raftTerm: '2' }, leaves: 'old' });
+  assert.deepEqual(plan('ab', left).step, {
+    kind: 'force',
+    survivor: { taskId: 'b', clusterId: 'old', raftTerm: '2', raftIndex: '8' },
+    leaves: 'old',
+  });
   assert.equal(kindOf('abc', left), 'wait');
   assert.equal(kindOf('ab', left, { hasQuorum: true }), 'wait');
   assert.equal(kindOf('ab', left, { policy: 'ask' }), 'confirm');
@@ -207,4 +211,17 @@ test('a request names the cluster that the survivor is to leave, but neither a g
 test('the only voter of a cluster is a majority if it responds, even if the survey could not list the members', () => {
   const members = [...voters('a'), { ...voters('f')[0], isLearner: true }];
   assert.equal(kindOf('af', [{ ...responding('a', 2), view: { hasJoined: true, members } }], { confirmation }), 'wait');
+});
+
+test('a choice that was never carried out also ends once its survivor has received a write', () => {
+  const chosen = plan('a', [responding('a', 5)]).step.survivor;
+  assert.equal(plan('ab', [responding('a', 6), responding('b', 900)], { chosen }).survivor, 'b');
+});
+
+test('members that could elect a leader after the survey are discarded one at a time, unless an operator confirms', () => {
+  const situation = situationOf('abc');
+  for (const member of situation.members) member.isEvicting = true;
+  const survey = { hasQuorum: false, sightings: ['a', 'b', 'c'].map((taskId) => unjoined(taskId, 'abc')), chosen: null };
+  assert.deepEqual(planRecovery(situation, survey).step, { kind: 'discard', taskIds: ['a'] });
+  assert.deepEqual(planRecovery(situation, survey, confirmation).step, { kind: 'discard', taskIds: ['a', 'b', 'c'] });
 });
