@@ -262,6 +262,9 @@ function obstacleTo(
     return { kind: 'confirm', why: 'the remaining members may belong to different etcd clusters, and their data cannot be compared' };
   if (!isMajorityDead(source.view?.members ?? listed, idsOf(all)))
     return { kind: 'wait', why: 'a majority of the members may still be running' };
+  // The stored choice may be left from an attempt that was abandoned long ago.
+  const later = all.find((seen) => seen.status?.isLearner === false && isBehind(source, seen) && !isBehind(seen, source));
+  if (later !== undefined) return { kind: 'confirm', why: `${source.taskId} was chosen earlier, but ${later.taskId} has later writes` };
   const why = whyConfirmationIsNeeded(policy, source.usage ?? 'unknown');
   return why === null ? null : { kind: 'confirm', why };
 }

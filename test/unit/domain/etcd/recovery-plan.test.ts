@@ -225,3 +225,11 @@ test('members that could elect a leader after the survey are discarded one at a 
   assert.deepEqual(planRecovery(situation, survey).step, { kind: 'discard', taskIds: ['a'] });
   assert.deepEqual(planRecovery(situation, survey, confirmation).step, { kind: 'discard', taskIds: ['a', 'b', 'c'] });
 });
+
+test('a stored survivor that was never touched does not outrank a later voter without a confirmation', () => {
+  const chosen = plan('a', [responding('a', 5)]).step.survivor;
+  const kindWith = (other: Sighting, options = {}): string => kindOf('ab', [responding('a', 5), other], { chosen, ...options });
+  assert.equal(kindWith(responding('b', 6)), 'confirm');
+  assert.deepEqual([kindWith(responding('b', 5)), kindWith(learner('b')), kindWith(restarted('b'))], ['force', 'force', 'force']);
+  assert.equal(kindWith(responding('b', 6), { confirmation: { taskId: 'b' } }), 'force');
+});
