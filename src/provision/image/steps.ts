@@ -4,6 +4,7 @@ import { spawn, execFile } from 'node:child_process';
 import { chmod, mkdir, mkdtemp } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { createInterface } from 'node:readline';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 
 import { MachineError } from '../../domain/errors.ts';
@@ -12,6 +13,8 @@ import { yieldingToClusters } from '../low-priority.ts';
 import { imageSources } from './image.ts';
 
 const maxAttempts = 3;
+/** Also lets Ctrl-C take effect: Node may see a step die of SIGINT before it handles its own, and a new attempt would outlive it. */
+const retryDelayMs = 2000;
 const progressIntervalMs = 15_000;
 const progressPrefix = 'progress: ';
 
@@ -64,11 +67,12 @@ export async function runDownload(source: string, program: string, args: string[
         throw new MachineError('cannot build the node image: the disk is full', { cause, next: 'Free some space, or set REGENT_CACHE.' });
       const explained = options.explain?.(String(cause)) ?? null;
       if (explained !== null) throw explained;
-      if (attempt < maxAttempts) continue;
-      throw new MachineError(`${source}: failed ${maxAttempts} times. ${cause instanceof Error ? cause.message : String(cause)}`, {
-        cause,
-        next: options.next ?? 'Check the network and the package sources of this machine, then repeat the command.',
-      });
+      if (attempt === maxAttempts)
+        throw new MachineError(`${source}: failed ${maxAttempts} times. ${cause instanceof Error ? cause.message : String(cause)}`, {
+          cause,
+          next: options.next ?? 'Check the network and the package sources of this machine, then repeat the command.',
+        });
+      await sleep(retryDelayMs);
     }
   }
 }

@@ -14,8 +14,8 @@ function setSteps({ apt = ':', layers = ':', page = ':' }): void {
   checkout.provideClusterTools('containerd');
   checkout.program('mark', `: >${checkout.folder}/$1`);
   checkout.program('await', `for _ in {1..1000}; do [ ! -e ${checkout.folder}/$1 ] || exit 0; /bin/sleep 0.05; done; mark timeout`);
-  // Marks, and waits for Ctrl-C. Without a trap, Bash ignores a SIGINT that arrives just as one of its children exits normally.
-  checkout.program('hold', `trap 'exit 130' INT; mark $1; for _ in {1..1000}; do /bin/sleep 0.05; done; mark timeout`);
+  // Marks, and waits for Ctrl-C. It starts no child, because Bash can lose a SIGINT that arrives just as one exits, even with a trap.
+  checkout.program('hold', `: >${checkout.folder}/$1; exec /bin/sleep 60`);
   checkout.program('apt-get', `[[ $* == *install* ]] || exit 0; ${apt}`);
   checkout.program('build-layers', layers);
   checkout.program('build-page', page);
@@ -42,8 +42,10 @@ test('if one step fails, the others finish, and the command does not start', nee
 
 test('Ctrl-C stops all steps, and the next run repeats only those', needsPrivileges, async () => {
   checkout.reset();
-  setSteps({ apt: 'hold a', layers: 'hold b', page: 'await a; await b; kill -INT 0' });
+  setSteps({ apt: 'exec hold x', layers: 'exec hold y', page: 'await x; await y; kill -INT 0' });
   assert.equal((await checkout.runIsolated(['up'])).code, 130);
+  const { exitCode } = await tryCommand('flock', ['--wait', '30', join(checkout.cache, 'lock'), 'true']);
+  assert.equal(exitCode, 0, `a step still holds the lock, after these calls:\n${checkout.calls().join('\n')}`);
   setSteps({});
   const { stderr } = await checkout.runIsolated(['up']);
   assert.match(stderr, /installed the inspector's page[^]*reached the last step/);

@@ -8,6 +8,7 @@ import { defaultSocketPath } from '../../../../src/api/socket-path.ts';
 import { run, runDownload, timed } from '../../../../src/provision/image/steps.ts';
 import { Installer } from '../../../../src/provision/needs/installer.ts';
 import { socketPath } from '../../../../src/targets/local/access/cluster-files.ts';
+import { tryCommand } from '../../../../src/util/process.ts';
 
 test("a step's messages are not translated, so a full disk is recognized in any locale", async (t) => {
   const { env } = process;
@@ -19,6 +20,21 @@ test("a step's messages are not translated, so a full disk is recognized in any 
     console.error(isGerman ? 'Auf dem Gerät ist kein Speicherplatz mehr verfügbar' : 'No space left on device');
     process.exitCode = 2;`;
   await assert.rejects(runDownload('a source', process.execPath, ['--eval', step]), /the disk is full/);
+});
+
+// The signal and the step's exit reach Node through different threads, in either order.
+test('a download that Ctrl-C has killed is not repeated, even if its exit is seen before the signal', async () => {
+  const script = `
+    import { subscribe } from 'node:diagnostics_channel';
+    import { runDownload } from '${import.meta.resolve('../../../../src/provision/image/steps.ts')}';
+    subscribe('child_process', ({ process: child }) => {
+      console.log('started');
+      child.once('close', () => setTimeout(() => process.exit(130), 200));
+    });
+    await runDownload('a source', 'sh', ['-c', 'kill -INT $$']);`;
+  const { exitCode, stdout, stderr } = await tryCommand(process.execPath, ['--input-type=module', '--eval', script]);
+  assert.equal(stdout, 'started\n');
+  assert.equal(exitCode, 130, stderr);
 });
 
 test('a step reports its stages and its running time, until it fails', async (t) => {
