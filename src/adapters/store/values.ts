@@ -120,7 +120,7 @@ export const parseSurvivor: Parser<ChosenSurvivor> = (value) =>
   isRecord(value) &&
   isName(value['taskId']) &&
   (value['clusterId'] === null || isName(value['clusterId'])) &&
-  [value['raftTerm'], value['raftIndex']].every((count) => count === undefined || (isText(count) && /^\d+$/.test(count)))
+  (value['raftTerm'] === undefined || (isText(value['raftTerm']) && /^\d+$/.test(value['raftTerm'])))
     ? (value as unknown as ChosenSurvivor)
     : undefined;
 

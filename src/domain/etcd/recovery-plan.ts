@@ -32,9 +32,8 @@ export interface Sighting {
 export interface ChosenSurvivor {
   readonly taskId: string;
   readonly clusterId: string | null;
-  /** Its Raft term and index in that cluster, if it reported them. */
+  /** Its Raft term in that cluster, if it reported one. */
   readonly raftTerm?: string;
-  readonly raftIndex?: string;
 }
 
 /** The result of polling the members and the store. */
@@ -103,7 +102,7 @@ export function planRecovery(situation: Situation, survey: RecoverySurvey, confi
   const hostOf = (seen?: Sighting): string | null => situation.members.find(({ taskId }) => taskId === seen?.taskId)?.hostname ?? null;
   const hosts = new Set(all.filter(isMissing).flatMap((seen) => hostOf(seen) ?? []));
   const step = (): RecoveryStep => {
-    if (survey.hasQuorum || isSoleVoter(source)) return majorityResponds;
+    if (survey.hasQuorum || isSoleVoter(source) || isSoleVoter(holderOf(chosen, all))) return majorityResponds;
     const busy = all.find((seen) => seen !== source && seen.local === 'recovering' && hasBegun(seen));
     if (busy !== undefined) return refuse(`the recovery of ${busy.taskId} is unfinished; wait, or kill that container`);
     if (source !== undefined)
@@ -139,6 +138,8 @@ const refuse = (why: string): RecoveryStep => ({ kind: 'refuse', why });
 const idsOf = (members: readonly { readonly taskId: string }[]): readonly string[] => members.map(({ taskId }) => taskId);
 const isAmong = (members: readonly ListedMember[], taskId: string | undefined): boolean => members.some(({ name }) => name === taskId);
 const clusterOf = ({ status, view }: Sighting): string | null => status?.clusterId ?? view?.clusterId ?? null;
+const holderOf = (chosen: ChosenSurvivor | null, all: readonly Sighting[]): Sighting | undefined =>
+  all.find(({ taskId }) => taskId === chosen?.taskId);
 const isMissing = (seen?: Sighting): boolean => (seen?.status ?? seen?.view ?? seen?.local) === undefined;
 /** Whether a recovery has stopped this member. One that serves clients again has completed it. */
 const hasBegun = ({ status, local }: Sighting): boolean => status === undefined && (local === 'recovering' || local === 'failed');
@@ -157,20 +158,21 @@ function forceFrom(source: Sighting, all: readonly Sighting[], chosen: ChosenSur
   const own = hasBegun(source) && source.view?.members.length === 1 ? null : clusterOf(source);
   const leaves = own ?? stored ?? null;
   const clusterId = leaves ?? all.flatMap((seen) => clusterOf(seen) ?? [])[0] ?? null;
-  const { raftTerm, raftIndex } = source.status ?? {};
   return {
     kind: 'force',
-    survivor: { taskId: source.taskId, clusterId, ...(raftTerm && { raftTerm }), ...(raftIndex && { raftIndex }) },
+    survivor: { taskId: source.taskId, clusterId, ...(source.status && { raftTerm: source.status.raftTerm }) },
     leaves,
   };
 }
 
-/** Whether the choice was never carried out, and its survivor has since seen an election or a write in the same cluster. */
+/**
+ * Whether the choice was never carried out, and its survivor has since taken part in an election of the same cluster. A higher index
+ * proves nothing: a leader without a quorum still passes on what was committed earlier.
+ */
 function isObsolete(chosen: ChosenSurvivor | null, all: readonly Sighting[]): boolean {
-  const status = all.find(({ taskId }) => taskId === chosen?.taskId)?.status;
+  const status = holderOf(chosen, all)?.status;
   if (chosen?.raftTerm === undefined || status?.clusterId !== chosen.clusterId) return false;
-  const hasNewEntries = chosen.raftIndex !== undefined && BigInt(status.raftIndex ?? 0) > BigInt(chosen.raftIndex);
-  return hasNewEntries || BigInt(status.raftTerm) > BigInt(chosen.raftTerm);
+  return BigInt(status.raftTerm) > BigInt(chosen.raftTerm);
 }
 
 /** Whether it is known to hold no write of a client. */
@@ -209,7 +211,7 @@ function eligible(
   listed: readonly ListedMember[],
   chosen: ChosenSurvivor | null,
 ): readonly Sighting[] {
-  const holder = all.find(({ taskId }) => taskId === chosen?.taskId);
+  const holder = holderOf(chosen, all);
   const holds = holder !== undefined && (voters.includes(holder) || mayElect(holder, all, []));
   if (holds) return voters.filter((seen) => seen === holder || !isBoundBy(chosen, seen));
   const isCurrent = (seen: Sighting): boolean =>
@@ -263,8 +265,10 @@ function obstacleTo(
   if (!isMajorityDead(source.view?.members ?? listed, idsOf(all)))
     return { kind: 'wait', why: 'a majority of the members may still be running' };
   // The stored choice may be left from an attempt that was abandoned long ago.
-  const later = all.find((seen) => seen.status?.isLearner === false && isBehind(source, seen) && !isBehind(seen, source));
-  if (later !== undefined) return { kind: 'confirm', why: `${source.taskId} was chosen earlier, but ${later.taskId} has later writes` };
+  const isOfItsCluster = (seen: Sighting): boolean => [null, clusterOf(seen)].includes(clusterOf(source));
+  const later = all.find((seen) => seen.status?.isLearner === false && isOfItsCluster(seen) && !isBehind(seen, source));
+  if (later !== undefined && (source.status !== undefined || source === holderOf(chosen, all)))
+    return { kind: 'confirm', why: `${source.taskId} was chosen earlier, but ${later.taskId} may have later writes` };
   const why = whyConfirmationIsNeeded(policy, source.usage ?? 'unknown');
   return why === null ? null : { kind: 'confirm', why };
 }

@@ -48,7 +48,7 @@ test('without an operator, a new cluster is forced only if the majority is dead 
   const left = [responding('a', 7), responding('b', 8)];
   assert.deepEqual(plan('ab', left).step, {
     kind: 'force',
-    survivor: { taskId: 'b', clusterId: 'old', raftTerm: '2', raftIndex: '8' },
+    survivor: { taskId: 'b', clusterId: 'old', raftTerm: '2' },
     leaves: 'old',
   });
   assert.equal(kindOf('abc', left), 'wait');
@@ -213,9 +213,25 @@ test('the only voter of a cluster is a majority if it responds, even if the surv
   assert.equal(kindOf('af', [{ ...responding('a', 2), view: { hasJoined: true, members } }], { confirmation }), 'wait');
 });
 
-test('a choice that was never carried out also ends once its survivor has received a write', () => {
+test('a choice holds while its survivor catches up, because that needs no quorum and the command may still be on its way', () => {
   const chosen = plan('a', [responding('a', 5)]).step.survivor;
-  assert.equal(plan('ab', [responding('a', 6), responding('b', 900)], { chosen }).survivor, 'b');
+  assert.equal(plan('ba', [responding('a', 6), responding('b', 6)], { chosen }).survivor, 'a');
+  assert.equal(kindOf('ba', [responding('a', 6), responding('b', 900)], { chosen }), 'confirm');
+});
+
+test('no member can be named as the survivor while the one that was recovered responds', () => {
+  const recovered = { ...responding('a', 2, { clusterId: 'new' }), view: { hasJoined: true, members: voters('a') } };
+  const options = { chosen: { taskId: 'a', clusterId: 'old' }, confirmation: { taskId: 'b' } };
+  assert.equal(kindOf('ab', [recovered, responding('b', 5)], options), 'wait');
+});
+
+test('a stored survivor that reports no log position does not outrank a responding voter of its cluster without a confirmation', () => {
+  const chosen = { taskId: 'a', clusterId: 'old' };
+  const b = responding('b', 900);
+  for (const a of [restarted('a'), { taskId: 'a', local: 'present' }])
+    assert.equal(kindOf('ab', [a, b], { chosen, listed: view.members }), 'confirm');
+  const recovered = { taskId: 'a', view: { hasJoined: true, members: voters('afg'), clusterId: 'new' } };
+  assert.equal(kindOf('ab', [recovered, b], { chosen }), 'force');
 });
 
 test('members that could elect a leader after the survey are discarded one at a time, unless an operator confirms', () => {
