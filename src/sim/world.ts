@@ -288,10 +288,10 @@ export class SimWorld {
     this.#insist(commands);
   }
 
-  /** Simulates `regent recover --yes`. */
-  recover(): void {
+  /** Simulates `regent recover --yes`. `taskId` is its `--from`. */
+  recover(taskId: string | null = null): void {
     this.#isLossAccepted = true;
-    if (this.daemons.order(this.daemonPlace, { type: 'etcd.recover', taskId: null })) this.log('operator', 'confirms the recovery of etcd');
+    if (this.daemons.order(this.daemonPlace, { type: 'etcd.recover', taskId })) this.log('operator', 'confirms the recovery of etcd');
   }
 
   #insist(commands: StoredCommands): void {

@@ -23,6 +23,8 @@ export const etcdActions = {
 
   notifyQuorumRegained: cluster.sendTo('recovery', { type: 'quorum.regained' }),
 
+  forwardConfirmation: enqueueWith(({ enqueue }, command: On<'etcd.recover'>) => enqueue.sendTo('recovery', command)),
+
   noteSurvey: assignWith(({ context }, { survey }: RecoveryOutput) => ({ survey: survey ?? context.survey })),
 
   forgetSurvey: cluster.assign({ survey: null }),

@@ -128,8 +128,8 @@ export const membership = chart.createStateConfig({
           on: {
             // The survivor may lead before the command returns, and its result must still be reported.
             'leader.settled': { actions: 'notifyQuorumRegained' },
-            // A repeated command shares this attempt's result, unless it names a survivor.
-            'etcd.recover': { guard: ({ event }) => event.taskId === null },
+            // A repeated command shares this attempt's result.
+            'etcd.recover': { actions: withEvent('forwardConfirmation') },
           },
           invoke: {
             ...recovery,

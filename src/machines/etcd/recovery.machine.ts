@@ -67,6 +67,7 @@ export const recoveryMachine = setup({
     forceNewCluster: promiseSlot<string, ReachableNode & { leaves: string | null }>('forceNewCluster'),
   },
   actions: {
+    noteConfirmation: assign((_, taskId: string | null) => ({ confirmation: { taskId } })),
     announceLoss: enqueueActions(({ context, enqueue }) => {
       const { survivor, possiblyAhead: members } = planOf(context);
       if (members.length > 0) enqueue.sendParent(reported(createEvent('quorum.discarding_members', { survivor, members })));
@@ -107,7 +108,11 @@ export const recoveryMachine = setup({
         },
         onError,
       },
-      on: { 'quorum.regained': 'unnecessary' },
+      on: {
+        'quorum.regained': 'unnecessary',
+        // Until the survivor is chosen, a later command corrects an earlier one.
+        'etcd.recover': { actions: { type: 'noteConfirmation', params: ({ event }) => event.taskId } },
+      },
       after: { surveyMs: onTimeout },
     },
     choosingStep: {

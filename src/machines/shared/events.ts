@@ -158,9 +158,9 @@ export type ClusterToMarker = { type: 'clients.changed'; clients: readonly Share
 
 /** Snapshots → cluster. */
 export type SnapshotsToCluster = { type: 'snapshots.kept'; kept: readonly Snapshot[] } | Decided;
+/** Cluster → recovery. */
+export type ClusterToRecovery = { type: 'quorum.regained' } | { type: 'etcd.recover'; taskId: string | null };
 /** Cluster → snapshots. */
-export type ClusterToRecovery = { type: 'quorum.regained' };
-
 export type ClusterToSnapshots =
   | { type: 'nodes.changed'; nodes: readonly ReachableNode[] }
   | { type: 'etcd.identified'; clusterId: string; leader: string }

@@ -47,6 +47,11 @@ export async function forceNewCluster(api: ApiClient, taskId: string | null, cou
   const isDone = ({ state }: ClusterStatus): boolean => state.includes('membership.whole');
   const events = await perform(api, { type: 'etcd.recover', taskId }, ['quorum.recovery_failed'], countdown, isDone);
   if (events === null) throw unknownOutcome();
+  const result = events.find((event) => event.code === 'quorum.recovered' || event.code === 'quorum.forced');
+  if (taskId !== null && result !== undefined && result.fields.taskId !== taskId)
+    throw new RegentError('REGENT_NOT_DONE', `another recovery took precedence, so ${taskId} was not used: ${result.sentence}`, {
+      next: 'Run `./regent status`.',
+    });
   return events.filter(({ code }) => recoveryResults.includes(code));
 }
 

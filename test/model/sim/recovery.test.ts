@@ -102,6 +102,37 @@ test('a repeated `recover` joins the attempt that is running', async () => {
   world.end();
 });
 
+for (const [index, which] of ['the same', 'another'].entries())
+  test(`\`recover --from\` with ${which} survivor does not fail an attempt that is forcing a cluster`, async () => {
+    const world = await usedWorld({ size: 5, onQuorumLoss: 'ask' });
+    const tasks = tasksOf(world);
+    for (const taskId of tasks.slice(2)) world.kill(taskId);
+    await reach(world, () => readQuorumLoss(world) !== undefined);
+    world.recover(tasks[0]);
+    await reach(world, () => world.etcd.unfinished.size > 0);
+    world.recover(tasks[index]);
+    await reach(world, () => world.isHealthy());
+    assert.deepEqual([sourcesOf(world), world.eventsOf('quorum.recovery_failed')], [[tasks[0]], []]);
+    world.end();
+  });
+
+test('the last `recover` decides on the survivor, until the running attempt has chosen one', async () => {
+  async function sourcesAfter(...commands: (number | null)[]): Promise<number[]> {
+    const world = await usedWorld({ size: 5, onQuorumLoss: 'ask' });
+    const tasks = tasksOf(world);
+    for (const taskId of tasks.slice(2)) world.kill(taskId);
+    await reach(world, () => readQuorumLoss(world) !== undefined);
+    for (const from of commands) world.recover(from === null ? null : tasks[from]);
+    await reach(world, () => sourcesOf(world).length > 0 && world.isHealthy());
+    world.end();
+    return sourcesOf(world).map((taskId) => tasks.indexOf(taskId));
+  }
+  const [best] = await sourcesAfter(null);
+  const other = 1 - best;
+  assert.deepEqual(await sourcesAfter(null, other), [other]);
+  assert.deepEqual(await sourcesAfter(other, null), [best]);
+});
+
 test('the stored choice holds while its survivor is cut off from the next daemon', async () => {
   const world = await usedWorld({ size: 5, onQuorumLoss: 'accept-loss' });
   for (const taskId of tasksOf(world).slice(2)) world.kill(taskId);

@@ -44,7 +44,7 @@ const hasData = ({ local }: Sighting): boolean => local !== undefined && local !
 
 describeStatechart(recoveryMachine, {
   inputs: [...quorumLossPolicies.map((policy) => inputOf(policy, null)), inputOf('auto', { taskId: null }), inputOf('auto', { taskId: 'b' })],
-  events: () => [{ type: 'quorum.regained' }],
+  events: () => [{ type: 'quorum.regained' }, { type: 'etcd.recover', taskId: null }, { type: 'etcd.recover', taskId: 'b' }],
   answers: {
     surveyMembers: () => [...surveys, { ...surveys[0], hasQuorum: true }],
     saveSurvivor: () => [undefined],
@@ -66,7 +66,7 @@ describeStatechart(recoveryMachine, {
       if (forcedIn(step) !== undefined || discards(step)) assert.equal(contextOf(step).survey.hasQuorum, false);
     },
     'a leader ends the attempt, unless the survivor has been touched': () => (step) => {
-      if (step.move?.kind !== 'event') return;
+      if (step.move?.kind !== 'event' || step.move.event.type !== 'quorum.regained') return;
       if (step.from.matches('forcingNewCluster')) assert.ok(step.to.matches('forcingNewCluster'));
       else assert.equal((step.to.output as RecoveryOutput).step?.kind, 'wait');
     },

@@ -1,4 +1,4 @@
-/** The dry run of `recover`, against a daemon that has lost its quorum. */
+/** `recover`, against a daemon that has lost its quorum. */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { mkdtempDisposableSync, readFileSync } from 'node:fs';
@@ -9,7 +9,18 @@ import { test } from 'node:test';
 import { recover } from '../../../src/cli/commands/recover.ts';
 import { UsageError } from '../../../src/domain/errors.ts';
 import type { QuorumLoss } from '../../../src/domain/etcd/quorum-advice.ts';
+import { createEvent, type RegentEvent } from '../../../src/domain/events/catalog.ts';
 import type { Output } from '../../../src/util/output.ts';
+
+const lostStatus = {
+  name: 'ops',
+  state: 'serving.membership.quorumLost.waiting',
+  containers: [1, 2].map((k) => ({ name: `ops-${k}`, taskId: `task-${k}`, agent: `host${k}` })),
+  snapshots: [{ file: 'a.db', revision: '40', takenAt: new Date(Date.now() - 300_000).toISOString(), bytes: 1 }],
+  decisions: [],
+  waitingFor: [],
+  electionTimes: {},
+};
 
 async function dryRun(
   quorumLoss: QuorumLoss | undefined,
@@ -18,17 +29,7 @@ async function dryRun(
 ): Promise<string> {
   using folder = mkdtempDisposableSync(join(tmpdir(), 'regent-recover-'));
   const socket = join(folder.path, 'socket');
-  const status = {
-    name: 'ops',
-    state: 'serving.membership.quorumLost.waiting',
-    containers: [1, 2].map((k) => ({ name: `ops-${k}`, taskId: `task-${k}`, agent: `host${k}` })),
-    snapshots: [{ file: 'a.db', revision: '40', takenAt: new Date(Date.now() - 300_000).toISOString(), bytes: 1 }],
-    decisions: [],
-    waitingFor: [],
-    electionTimes: {},
-    quorumLoss,
-    ...overrides,
-  };
+  const status = { ...lostStatus, quorumLoss, ...overrides };
   const methods = new Set<string | undefined>();
   await using server = createServer(({ method }, response) => {
     methods.add(method);
@@ -91,4 +92,29 @@ test('"newest" points to the previous etcd cluster while it selects the first sn
   };
   assert.match(await restore('first.db', 'old.db'), /`\.\/regent recover --snapshot old\.db --yes`/);
   assert.doesNotMatch(await restore('second.db', 'first.db', 'old.db'), /old\.db/);
+});
+
+/** Runs `recover --yes --from ops-2` against a daemon that then reports this event, and returns the output. */
+async function recoverFromSecond(result: RegentEvent): Promise<string> {
+  using folder = mkdtempDisposableSync(join(tmpdir(), 'regent-recover-'));
+  const socket = join(folder.path, 'socket');
+  let status = { ...lostStatus, quorumLoss: withSurvivor };
+  await using server = createServer(({ method }, response) => {
+    if (method === 'POST') status = { ...status, state: 'serving.membership.whole', whole: true, decisions: [{ atMs: 9, ...result }] };
+    response.end(JSON.stringify(method === 'POST' ? { isTaken: true } : status));
+  });
+  await once(server.listen(socket), 'listening');
+  let text = '';
+  await recover({ socket, from: 'ops-2', yes: true }, { quiet: true, out: (part) => (text += part) } as Output);
+  return text;
+}
+
+test('--from fails if another command or the policy has recovered etcd from a different survivor', async () => {
+  for (const code of ['quorum.recovered', 'quorum.forced'] as const) {
+    assert.match(await recoverFromSecond(createEvent(code, { taskId: 'task-2', revision: '7' })), /from task-2 \(ops-2\) at revision 7/);
+    await assert.rejects(recoverFromSecond(createEvent(code, { taskId: 'task-1', revision: '7' })), {
+      code: 'REGENT_NOT_DONE',
+      message: /took precedence, so task-2 was not used.*from task-1 at revision 7/,
+    });
+  }
 });
