@@ -265,7 +265,8 @@ function obstacleTo(
   if (!isMajorityDead(source.view?.members ?? listed, idsOf(all)))
     return { kind: 'wait', why: 'a majority of the members may still be running' };
   // The stored choice may be left from an attempt that was abandoned long ago.
-  const isOfItsCluster = (seen: Sighting): boolean => [null, clusterOf(seen)].includes(clusterOf(source));
+  const isOfItsCluster = (seen: Sighting): boolean =>
+    clusterOf(source) === null ? isAmong(source.view?.members ?? listed, seen.taskId) : clusterOf(seen) === clusterOf(source);
   const later = all.find((seen) => seen.status?.isLearner === false && isOfItsCluster(seen) && !isBehind(seen, source));
   if (later !== undefined && (source.status !== undefined || source === holderOf(chosen, all)))
     return { kind: 'confirm', why: `${source.taskId} was chosen earlier, but ${later.taskId} may have later writes` };

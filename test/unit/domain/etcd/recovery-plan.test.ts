@@ -232,6 +232,7 @@ test('a stored survivor that reports no log position does not outrank a respondi
     assert.equal(kindOf('ab', [a, b], { chosen, listed: view.members }), 'confirm');
   const recovered = { taskId: 'a', view: { hasJoined: true, members: voters('afg'), clusterId: 'new' } };
   assert.equal(kindOf('ab', [recovered, b], { chosen }), 'force');
+  assert.equal(kindOf('ab', [{ taskId: 'a', local: 'present' }, b], { chosen, listed: voters('afg') }), 'force');
 });
 
 test('members that could elect a leader after the survey are discarded one at a time, unless an operator confirms', () => {
