@@ -44,15 +44,19 @@ export async function saveKeys(api: ApiClient, { state, leader, containers }: Cl
 
 /** Forces a new etcd cluster. Resolves to the events that report the result, once all members have joined again. */
 export async function forceNewCluster(api: ApiClient, taskId: string | null, countdown: Countdown): Promise<readonly EventLogEntry[]> {
-  const isDone = ({ state }: ClusterStatus): boolean => state.includes('membership.whole');
-  const events = await perform(api, { type: 'etcd.recover', taskId }, ['quorum.recovery_failed'], countdown, isDone);
+  // The joins of a large cluster push the results out of the daemon's event log.
+  const results = new Map<string, EventLogEntry>();
+  const events = await perform(api, { type: 'etcd.recover', taskId }, ['quorum.recovery_failed'], countdown, ({ state }, since) => {
+    for (const event of since) if (recoveryResults.includes(event.code)) results.set(event.sentence, event);
+    return state.includes('membership.whole');
+  });
   if (events === null) throw unknownOutcome();
-  const result = events.find((event) => event.code === 'quorum.recovered' || event.code === 'quorum.forced');
-  if (taskId !== null && result !== undefined && result.fields.taskId !== taskId)
-    throw new RegentError('REGENT_NOT_DONE', `another recovery took precedence, so ${taskId} was not used: ${result.sentence}`, {
+  const first = results.values().find((event) => event.code === 'quorum.recovered' || event.code === 'quorum.forced');
+  if (taskId !== null && first !== undefined && first.fields.taskId !== taskId)
+    throw new RegentError('REGENT_NOT_DONE', `another recovery took precedence, so ${taskId} was not used: ${first.sentence}`, {
       next: 'Run `./regent status`.',
     });
-  return events.filter(({ code }) => recoveryResults.includes(code));
+  return [...results.values()];
 }
 
 /** Restores an etcd snapshot, and resolves to the event that reports the result. */

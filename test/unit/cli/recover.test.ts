@@ -94,14 +94,21 @@ test('"newest" points to the previous etcd cluster while it selects the first sn
   assert.doesNotMatch(await restore('second.db', 'first.db', 'old.db'), /old\.db/);
 });
 
-/** Runs `recover --yes --from ops-2` against a daemon that then reports this event, and returns the output. */
+/** Runs `recover --yes --from ops-2` against a daemon whose log has this event only until the members have joined. */
 async function recoverFromSecond(result: RegentEvent): Promise<string> {
   using folder = mkdtempDisposableSync(join(tmpdir(), 'regent-recover-'));
   const socket = join(folder.path, 'socket');
-  let status = { ...lostStatus, quorumLoss: withSurvivor };
+  const lost = { ...lostStatus, quorumLoss: withSurvivor };
+  let pending = [];
+  let status = lost;
   await using server = createServer(({ method }, response) => {
-    if (method === 'POST') status = { ...status, state: 'serving.membership.whole', whole: true, decisions: [{ atMs: 9, ...result }] };
-    response.end(JSON.stringify(method === 'POST' ? { isTaken: true } : status));
+    if (method === 'GET') status = pending.shift() ?? status;
+    else
+      pending = [
+        { ...lost, decisions: [{ atMs: 9, ...result }] },
+        { ...lost, state: 'serving.membership.whole', whole: true },
+      ];
+    response.end(JSON.stringify(method === 'GET' ? status : { isTaken: true }));
   });
   await once(server.listen(socket), 'listening');
   let text = '';
