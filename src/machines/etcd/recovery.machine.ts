@@ -67,7 +67,6 @@ export const recoveryMachine = setup({
     forceNewCluster: promiseSlot<string, ReachableNode & { leaves: string | null }>('forceNewCluster'),
   },
   actions: {
-    noteConfirmation: assign((_, taskId: string | null) => ({ confirmation: { taskId } })),
     announceLoss: enqueueActions(({ context, enqueue }) => {
       const { survivor, possiblyAhead: members } = planOf(context);
       if (members.length > 0) enqueue.sendParent(reported(createEvent('quorum.discarding_members', { survivor, members })));
@@ -80,6 +79,7 @@ export const recoveryMachine = setup({
     ),
   },
   guards: {
+    isOtherSurvivor: ({ context }, taskId: string | null) => taskId !== context.confirmation?.taskId,
     mayForce: ({ context }) => planOf(context).step.kind === 'force',
     mayDiscard: ({ context }) => planOf(context).step.kind === 'discard',
   },
@@ -110,8 +110,12 @@ export const recoveryMachine = setup({
       },
       on: {
         'quorum.regained': 'unnecessary',
-        // Until the survivor is chosen, a later command corrects an earlier one.
-        'etcd.recover': { actions: { type: 'noteConfirmation', params: ({ event }) => event.taskId } },
+        // Either command may be the mistake, and either survivor may have the only copy of a write.
+        'etcd.recover': {
+          guard: { type: 'isOtherSurvivor', params: ({ event }) => event.taskId },
+          target: 'failed',
+          actions: { type: 'reportFailure', params: 'two commands disagree on the survivor; repeat the one that you want' },
+        },
       },
       after: { surveyMs: onTimeout },
     },

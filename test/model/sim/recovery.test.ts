@@ -116,21 +116,26 @@ for (const [index, which] of ['the same', 'another'].entries())
     world.end();
   });
 
-test('the last `recover` decides on the survivor, until the running attempt has chosen one', async () => {
-  async function sourcesAfter(...commands: (number | null)[]): Promise<number[]> {
+test('two commands that disagree before the survivor is chosen change nothing, and either can be repeated', async () => {
+  for (const commands of [
+    [null, 1],
+    [1, null],
+    [0, 1],
+  ]) {
     const world = await usedWorld({ size: 5, onQuorumLoss: 'ask' });
     const tasks = tasksOf(world);
     for (const taskId of tasks.slice(2)) world.kill(taskId);
     await reach(world, () => readQuorumLoss(world) !== undefined);
     for (const from of commands) world.recover(from === null ? null : tasks[from]);
+    await reach(world, () => sourcesOf(world).length + world.eventsOf('quorum.recovery_failed').length > 0);
+    assert.deepEqual([sourcesOf(world), world.etcd.unfinished.size], [[], 0]);
+    assert.match(world.eventsOf('quorum.recovery_failed')[0].sentence, /disagree on the survivor/);
+    world.recover(tasks[1]);
+    world.recover(tasks[1]);
     await reach(world, () => sourcesOf(world).length > 0 && world.isHealthy());
+    assert.deepEqual([sourcesOf(world), world.eventsOf('quorum.recovery_failed').length], [[tasks[1]], 1]);
     world.end();
-    return sourcesOf(world).map((taskId) => tasks.indexOf(taskId));
   }
-  const [best] = await sourcesAfter(null);
-  const other = 1 - best;
-  assert.deepEqual(await sourcesAfter(null, other), [other]);
-  assert.deepEqual(await sourcesAfter(other, null), [best]);
 });
 
 test('the stored choice holds while its survivor is cut off from the next daemon', async () => {
