@@ -19,8 +19,8 @@ export function withOrderedWrites(store: ClusterStore): ClusterStore {
     saveMarker: (marker) => queues.add('marker', () => store.saveMarker(marker)),
     saveSurvivor: (survivor) => queues.add('survivor', () => store.saveSurvivor(survivor)),
     readSurvivor: () => queues.add('survivor', () => store.readSurvivor()),
-    // A pause or a resize stops the rollout's actor, and its successor must see the last write.
-    load: () => queues.add('rollout', () => Promise.resolve()).then(() => store.load()),
+    // A pause or a resize stops the actors, and their successors must see their last writes.
+    load: () => queues.ended().then(() => store.load()),
     // Wait for the writes in flight, which would otherwise recreate their records after the erase.
     erase: async () => {
       await queues.ended();

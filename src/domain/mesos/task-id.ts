@@ -9,6 +9,11 @@ export function slotOf(taskId: string): number | null {
   return slot === undefined ? null : Number(slot);
 }
 
+/** Returns the generation in a task id; 0 if the text is not a task id. */
+export function generationOf(taskId: string): number {
+  return Number(/-s\d+-g(\d+)-i\d+$/.exec(taskId)?.[1] ?? 0);
+}
+
 /** Returns the incarnation in a task id, starting at 1; 0 if there is no task id. */
 export function incarnationOf(taskId: string | null): number {
   return Number(/-s\d+-g\d+-i(\d+)$/.exec(taskId ?? '')?.[1] ?? 0);

@@ -19,6 +19,7 @@ import { emptyNames, holderOf, nextNames, resizeNames, type NameTable } from '..
 import type { ReachableNode } from '../../domain/mesos/observations.ts';
 import { defaultCommands, sizes, type OperatorCommand, type StoredCommands } from '../../domain/changes/operator-commands.ts';
 import type { InverseOffer, Need, PlacementOffer } from '../../domain/mesos/placement.ts';
+import { generationOf } from '../../domain/mesos/task-id.ts';
 import type { OnQuorumLoss } from '../../domain/etcd/quorum-recovery.ts';
 import type { RecoverySurvey, Situation } from '../../domain/etcd/recovery-plan.ts';
 import type { ContainerSpec } from '../../domain/containers/container-spec.ts';
@@ -302,8 +303,11 @@ export function memberNode({ reports }: ClusterContext, taskId: string): Reachab
 /** The input of each slot's actor. A slot with a hostname but no intent lost its container, so its next launch is a replacement. */
 export function containerInputs(context: ClusterContext): readonly ContainerInput[] {
   const { intents } = context.stored;
+  // A write that timed out may leave a second intent in a slot. An empty slot starts its incarnations again in the next generation.
   const newest = (slot: number): StoredCluster['intents'][number] | undefined =>
-    intents.filter((intent) => intent.slot === slot).sort((a, b) => b.incarnation - a.incarnation)[0];
+    intents
+      .filter((intent) => intent.slot === slot)
+      .sort((a, b) => generationOf(b.taskId) - generationOf(a.taskId) || b.incarnation - a.incarnation)[0];
   return Array.from({ length: context.size }, (_, slot) => {
     const adopt = newest(slot) ?? null;
     const replaces = adopt === null ? holderOf(context.names, slot) : adopt.replaces;

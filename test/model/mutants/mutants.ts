@@ -809,8 +809,8 @@ export const mutants: readonly Mutant[] = [
     'cluster/context',
     'oldest-adopted',
     'the oldest task of a slot is adopted, not the newest',
-    'sort((a, b) => b.incarnation - a.incarnation)',
-    'sort((a, b) => a.incarnation - b.incarnation)',
+    'sort((a, b) => generationOf(b.taskId) - generationOf(a.taskId) || b.incarnation - a.incarnation)',
+    'sort((b, a) => generationOf(b.taskId) - generationOf(a.taskId) || b.incarnation - a.incarnation)',
   ),
 
   part(

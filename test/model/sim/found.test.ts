@@ -13,6 +13,20 @@ interface Regression {
 
 const regressions: readonly Regression[] = [
   {
+    what: 'an intent that is being stored during a resize does not make the next daemon kill the container of its slot',
+    world: { seed: 360003210, size: 3, agents: 3, gateways: 3, standbys: 0 },
+    strikes: [
+      { atMs: 22707, fault: 'rollout', seed: 999431673 },
+      { atMs: 30996, fault: 'crash-survivor', seed: 2109186621 },
+      { atMs: 32642, fault: 'scale', seed: 1681211796 },
+      { atMs: 32859, fault: 'loss', seed: 16799065 },
+      { atMs: 35986, fault: 'second-daemon', seed: 321825873 },
+      { atMs: 48176, fault: 'kill-leader', seed: 1810775653 },
+      { atMs: 49681, fault: 'remove-framework', seed: 1066501858 },
+      { atMs: 50734, fault: 'freeze', seed: 30902969 },
+    ],
+  },
+  {
     what: 'the simulated operator withdraws a drain that the daemon has accepted, but not stored yet',
     world: { seed: 104108433, size: 3, agents: 4, gateways: 1, standbys: 0 },
     strikes: [

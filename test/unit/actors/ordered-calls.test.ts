@@ -30,6 +30,7 @@ function slowStore() {
     };
   const store = {
     erase: () => write('erase')(null),
+    load: () => write('load')(null),
     saveIntent: write('save'),
     deleteIntent: write('delete'),
     saveNames: write('names'),
@@ -79,6 +80,20 @@ test('the erase waits for all writes in flight', async () => {
   assert.equal(calls.at(-1), 'erase null');
   pending[2]?.resolve();
   await erased;
+});
+
+test('a load waits for all writes in flight, which the actors that it replaces may have left', async () => {
+  const { calls, pending, store } = slowStore();
+  void store.saveIntent(intent('t1'));
+  void store.saveNames(['a']);
+  void store.load();
+  for (const write of pending.slice(0, 2)) {
+    await settled();
+    assert.deepEqual(calls, ['save "t1"', 'names ["a"]']);
+    write.resolve();
+  }
+  await settled();
+  assert.equal(calls.at(-1), 'load null');
 });
 
 test('writes to different records do not wait for each other', async () => {
