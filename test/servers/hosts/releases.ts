@@ -10,11 +10,11 @@ import { programEnvironment } from '../../../src/util/program-environment.ts';
 import { isFullRun } from '../../support/extent.ts';
 import { thisCheckout } from './test-host.ts';
 
-/** Early 0.1.0, late 0.1.0, 0.3.0, 0.4.0, 0.5.0, 0.6.0 and 0.7.0. */
-export type ReleaseCommit = '8e28db5' | 'ebfde5d' | '27ab5502' | '48c385b3' | '1656fd76' | 'a038f423' | '4c919674';
+/** Early 0.1.0, late 0.1.0, 0.3.0, 0.4.0, 0.5.0, 0.6.0, 0.7.0 and 0.8.0. */
+export type ReleaseCommit = '8e28db5' | 'ebfde5d' | '27ab5502' | '48c385b3' | '1656fd76' | 'a038f423' | '4c919674' | '4ac42b21';
 
 /** The newest release, from which the upgrade tests start. */
-export const lastRelease = { commit: '4c919674', version: '0.7.0' } as const;
+export const lastRelease = { commit: '4ac42b21', version: '0.8.0' } as const;
 
 /** The releases that this run upgrades. The default run takes late 0.1.0 and the newest. */
 export const releaseCommits: readonly ReleaseCommit[] = isFullRun
