@@ -19,14 +19,20 @@ export const withLogins = (version: number): string => `${version}+logins`;
 /** The version of a state folder whose share is a folder of the host. An earlier release would start it on an empty GlusterFS volume. */
 export const withStorage = (version: number): string => `${version}+storage`;
 
+/** The suffix that a version of each kind may have. It stays valid on an earlier version when the format is raised. */
+const suffixed: Partial<Record<keyof typeof known, (version: number) => string>> = {
+  stateFolder: withStorage,
+  store: withLogins,
+  backup: withLogins,
+};
+
 /**
  * Checks the version of a stored format.
  * @param subject names the data in the error, such as `the key file /etc/regent/key`
  * @throws {RegentError} `REGENT_UNKNOWN_FORMAT` unless this release can open that version
  */
 export function requireKnownFormat(kind: keyof typeof known, version: unknown, subject: string): void {
-  if (typeof version === 'number' && Number.isInteger(version) && version >= 1 && version <= known[kind]) return;
-  if (version === withLogins(known[kind]) || (kind === 'stateFolder' && version === withStorage(known[kind]))) return;
+  for (let each = 1; each <= known[kind]; each += 1) if (version === each || version === (suffixed[kind]?.(each) ?? each)) return;
   throw new RegentError(
     'REGENT_UNKNOWN_FORMAT',
     `${subject} has format ${JSON.stringify(version)}, but this release reads only formats 1 to ${known[kind]}`,

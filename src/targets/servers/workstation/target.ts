@@ -50,6 +50,11 @@ export interface TargetRequest extends Pick<Fleet, 'record' | 'secrets'>, Packag
 const packageFlags = ['mesos', 'calico'].flatMap((engine) => [`${engine}-package`, `${engine}-package-checksum`]);
 const workstationOnly = ['hosts', 'ssh-user', 'ssh-config', 'endpoint', 'credentials', 'image', ...packageFlags];
 
+/** Only a local cluster has a state folder, so its format must not decide about servers. Records up to 0.8.0 list it. */
+function onServers({ stateFolder: _local, ...others }: Target['release']['formats']): Target['release']['formats'] {
+  return others;
+}
+
 /**
  * Derives the desired deployment from the cluster file.
  * @throws {RegentError} if a named file is unusable, or this version cannot follow the deployed one
@@ -60,7 +65,7 @@ export async function resolveTarget(request: TargetRequest): Promise<Target> {
   const paths = hostPaths(name);
   // A release without logins does not have this format, and so refuses to take over.
   const release = {
-    formats: { ...formats, ...(file.settings.logins === true && { logins: 1 }) },
+    formats: { ...onServers(formats), ...(file.settings.logins === true && { logins: 1 }) },
     etcdMinor: etcdMinorOf(installationRoot),
   };
   requireCompatible(request, release);
@@ -119,7 +124,8 @@ export async function resolveTarget(request: TargetRequest): Promise<Target> {
 function requireCompatible({ record }: TargetRequest, release: Target['release']): void {
   if (record === null) return;
   const supported = { id: commandVersion(), ...release, formats: { ...formats, logins: 1 } };
-  const strategy = chooseStrategy({ id: record.deployment.version, ...record.release }, supported, []);
+  const deployed = { id: record.deployment.version, ...record.release, formats: onServers(record.release.formats) };
+  const strategy = chooseStrategy(deployed, supported, []);
   if (strategy === 'restart' && record.state === 'running')
     throw new RegentError(
       'REGENT_OTHER_VERSION',

@@ -136,3 +136,16 @@ test("a new cluster's networks avoid what egress lists, and a deployed one keeps
   assert.equal((await resolve('egress: 10.9.3.4\npool: 10.9.0.0/16')).deployment.pool, '10.9.0.0/16');
   assert.match(warnings.join('\n'), /pool 10.233.0.0\/16 hides 10.233.3.4 .*Set pool.*\n.*pool 10.9.0.0\/16 hides 10.9.3.4/);
 });
+
+test("the format of a local cluster's state folder neither blocks an upgrade of servers nor their rollback", async () => {
+  const request = { file: read(minimal), record: null, secrets: {}, prefersLocalImage: false, warn: () => undefined };
+  const first = await resolveTarget(request);
+  const upgradeFrom = (formats: Record<string, number>): ReturnType<typeof resolveTarget> => {
+    const release = { ...first.release, formats: { ...first.release.formats, ...formats } };
+    const deployment = { ...first.deployment, hosts: [], departed: [] };
+    const record = { ...first, deployment, release, format: 1, serial: 1, settled: null, joining: [], lastIndex: 3, restore: null };
+    return resolveTarget({ ...request, record: { ...record, state: 'running' } });
+  };
+  assert.deepEqual(Object.keys((await upgradeFrom({ stateFolder: 1 })).release.formats), ['keyFile', 'store', 'backup']);
+  await assert.rejects(upgradeFrom({ store: 1 }), { code: 'REGENT_OTHER_VERSION' });
+});
