@@ -4,6 +4,18 @@ import { exampleEntry } from '../src/config/example.ts';
 import { environmentName, settingSpecs } from '../src/domain/settings.ts';
 import { configLimits } from '../src/config/limits.ts';
 import { describeEffect } from '../src/domain/settings/effects.ts';
+import { retiredSettings, type RetiredSetting } from '../src/domain/settings/retired.ts';
+
+function retiredRow({ flag, values, release, reason }: RetiredSetting): string {
+  const only =
+    values === undefined
+      ? ''
+      : ` with the value ${values
+          .map((value) => `\`${value}\``)
+          .join(', ')
+          .replace(/, ([^,]*)$/, ' or $1')}`;
+  return `| \`${flag}\`${only} | ${release} | ${reason} |`;
+}
 
 export const docsFolder = resolve(import.meta.dirname, '../docs');
 const schemaFile = 'regent.schema.json';
@@ -75,6 +87,15 @@ exist, the new one is used, except for \`key-file\`: the cluster's secrets need 
 The file is UTF-8 or UTF-16. The limits are ${configLimits.fileKib} KiB and ${configLimits.tokens} YAML tokens per file,
 and ${configLimits.valueLength} characters and ${configLimits.listItems} list items per value.
 A named pipe needs a writer within ${configLimits.pipeWriterMs / 1000} seconds.
+
+## Removed settings
+
+A file, a variable or an option with one of these is refused with status 2, so delete it. Regent drops them from saved settings,
+deployments and restored backups, and the default applies.
+
+| Setting | Removed in | Reason |
+| --- | --- | --- |
+${retiredSettings.map(retiredRow).join('\n')}
 
 ## Reference
 

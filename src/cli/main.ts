@@ -13,6 +13,7 @@ import { addLearningCommands } from './program/learning.ts';
 import { addLifecycleCommands } from './program/lifecycle.ts';
 import { addMaintenanceCommands } from './program/maintenance.ts';
 import { addMonitoringCommands } from './program/monitoring.ts';
+import { addRetiredOptions } from './program/options.ts';
 import { addOwnMesosCommands } from './program/own-mesos.ts';
 import { addRecoveryCommands } from './program/recovery.ts';
 import { addSecretCommands } from './program/secrets.ts';
@@ -45,6 +46,7 @@ export function makeProgram(finish: (status: number) => void): Command {
   program.commandsGroup('Help:').helpCommand('help [command]', 'show help for a command');
 
   for (const command of [program, ...program.commands, ...program.commands.flatMap(({ commands }) => commands)]) {
+    addRetiredOptions(command);
     command.exitOverride();
     command.configureOutput({
       writeOut: (text) => void process.stdout.write(withCommandName(text)),

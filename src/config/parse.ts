@@ -3,6 +3,7 @@ import { CST, isAlias, isMap, isScalar, isSeq, Lexer, parseAllDocuments, type Al
 import { UsageError } from '../domain/errors.ts';
 import { settingSpecs, type SettingSpec } from '../domain/settings.ts';
 import { excerpt, suggestSetting } from '../domain/settings/messages.ts';
+import { findRetired, refuseRetired } from '../domain/settings/retired.ts';
 import { configLimits } from './limits.ts';
 
 export interface ConfigEntry {
@@ -23,10 +24,11 @@ const maxReportedKeys = 5;
 const lineAt = (text: string, offset: number): number => text.slice(0, offset).split('\n').length;
 
 /**
+ * @param isGenerated omits retired settings, instead of refusing them
  * @returns the entries by flag name
  * @throws {UsageError} unless the text is a mapping of known settings to values or lists
  */
-export function parseConfig(file: string, text: string): ReadonlyMap<string, ConfigEntry> {
+export function parseConfig(file: string, text: string, isGenerated = false): ReadonlyMap<string, ConfigEntry> {
   const entries = new Map<string, ConfigEntry>();
   const document = parseYaml(file, text);
   if (document === undefined) return entries;
@@ -35,16 +37,18 @@ export function parseConfig(file: string, text: string): ReadonlyMap<string, Con
     const flag = isScalar(key) ? String(key.source) : text.slice(key.range[0], key.range[1]);
     return { flag, value, offset: key.range[0], spec: settingSpecs.find((each) => each.flag === flag) };
   });
-  const unknown = items.filter(({ spec }) => spec === undefined);
+  const unknown = items.filter(({ flag, spec }) => spec === undefined && findRetired(flag) === undefined);
   for (const { flag, value, offset, spec } of items) {
-    if (spec === undefined) throw unknownKeys(file, text, unknown);
     const line = lineAt(text, offset);
+    const place = `${file}, key ${flag} (line ${line})`;
+    if (isGenerated && findRetired(flag, String(value)) !== undefined) continue;
+    refuseRetired(place, flag);
+    if (spec === undefined) throw unknownKeys(file, text, unknown);
     const first = entries.get(flag);
     if (first !== undefined)
       throw new UsageError(`${file}, line ${line}: duplicate key "${flag}", first set on line ${first.line}`, {
         next: 'Remove one of them.',
       });
-    const place = `${file}, key ${flag} (line ${line})`;
     const all = scalarsOf(value, document, spec, place);
     const scalars = all.filter((scalar) => scalar.value !== null);
     const joined = scalars.length === 0 ? undefined : scalars.map((scalar) => textOf(scalar, spec)).join(',');

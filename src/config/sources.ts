@@ -11,6 +11,7 @@ import {
   type SettingSource,
   type SettingSpec,
 } from '../domain/settings.ts';
+import { refuseRetired, retiredSettings } from '../domain/settings/retired.ts';
 import { configLimits } from './limits.ts';
 import { parseConfig, type ConfigEntry } from './parse.ts';
 import { expandHome, resolvePath } from './paths.ts';
@@ -27,6 +28,8 @@ interface RawSource extends SettingSource {
 interface SourceOptions {
   /** `image` is an archive for a local cluster, and a name otherwise. */
   readonly imageIsPath?: boolean;
+  /** Regent wrote the file, perhaps in an earlier release, so its retired settings are dropped. */
+  readonly isGenerated?: boolean;
   /** Reports a warning. Default: standard error, once per message. */
   readonly warn?: (message: string) => void;
 }
@@ -55,17 +58,18 @@ export function settingsToRun(sources: readonly SettingSource[]): Settings {
  * File, environment and options, in rising precedence. Paths are absolute, because services run in another directory. An invalid value
  * stays as it was typed, for `readSettings` to report.
  *
- * @throws {UsageError} if the file is malformed, or a value is not one line of text
+ * @throws {UsageError} if the file is malformed, a value is not one line of text, or a setting is retired
  */
 export function sourcesOf(
   options: Readonly<Record<string, unknown>>,
   environment: Readonly<Record<string, string | undefined>>,
-  { imageIsPath = false, warn = warnOnce }: SourceOptions = {},
+  { imageIsPath = false, isGenerated = false, warn = warnOnce }: SourceOptions = {},
 ): readonly SettingSource[] {
   const { config } = options;
   const home = environment['HOME'];
+  for (const { flag } of retiredSettings) if (environment[environmentName(flag)] !== undefined) refuseRetired(environmentName(flag), flag);
   const sources: readonly RawSource[] = [
-    ...(typeof config === 'string' ? [rawFile(config, home)] : []),
+    ...(typeof config === 'string' ? [rawFile(config, home, isGenerated)] : []),
     { place: environmentName, values: byFlag(({ flag }) => environment[environmentName(flag)]) },
     {
       place: (flag) => (options[camelCase(flag)] === false ? `--no-${flag}` : `--${flag}`),
@@ -77,6 +81,7 @@ export function sourcesOf(
     values: byFlag((spec) => {
       const { flag } = spec;
       const typed = values[flag];
+      if (typed !== undefined) refuseRetired(place(flag), flag, typed);
       const entry = entries?.get(flag);
       const isOverridden = sources.slice(index + 1).some((later) => later.values[flag] !== undefined);
       const text = typed === undefined ? undefined : canonicalText(spec, typed, place(flag));
@@ -97,11 +102,11 @@ export function fileSource(config: string): SettingSource {
   return sourcesOf({ config }, { HOME: process.env['HOME'] }, { warn: () => undefined })[0] as SettingSource;
 }
 
-function rawFile(given: string, home: string | undefined): RawSource {
+function rawFile(given: string, home: string | undefined, isGenerated: boolean): RawSource {
   // Shells do not expand the tilde of `--config=~/regent.yaml`.
   const file = existsSync(given) ? given : (expandHome(given, home) ?? given);
   const { text, directory } = readConfigText(file);
-  const entries = parseConfig(file, text);
+  const entries = parseConfig(file, text, isGenerated);
   return { place: (flag) => entries.get(flag)?.place ?? file, values: byFlag(({ flag }) => entries.get(flag)?.text), directory, entries };
 }
 

@@ -1,4 +1,5 @@
 /** Every mode starts its daemons with `regent run`. The path of the configuration file tells which mode that is. */
+import { basename, dirname } from 'node:path';
 import type { Feature } from '../daemon/context.ts';
 import { egress } from '../daemon/features/egress.ts';
 import { hiddenDestinations } from '../daemon/features/hidden-destinations.ts';
@@ -10,6 +11,8 @@ import { configPath, loginKeyPath } from './local/access/cluster-files.ts';
 import { refuseData, refuseNotebookDir } from '../domain/settings/topics/notebooks.ts';
 import { isDaemonConfig } from './servers/access/selection.ts';
 import { gatewayFileMode, gatewayLoginKey } from './servers/parts/gateway-account.ts';
+import { hostedDeployments } from './servers/host-service/this-host.ts';
+import { isClusterName } from '../domain/settings.ts';
 import { hostPaths } from './servers/paths.ts';
 import { UsageError } from '../domain/errors.ts';
 import { hostPortsOf } from '../domain/egress/rules.ts';
@@ -19,6 +22,12 @@ const principalTimeoutMs = 2_000;
 export interface DaemonMode {
   readonly settings: GivenSettings;
   readonly features: readonly Feature[];
+}
+
+/** Whether Regent wrote this configuration file, for the daemons of a local cluster or a deployment. */
+export function isGeneratedConfig(config: string): boolean {
+  const folder = basename(dirname(config));
+  return (isClusterName(folder) && config === configPath(folder)) || hostedDeployments().some((name) => isDaemonConfig(name, config));
 }
 
 /** Detects the daemon's mode, and loads only that mode's code. On servers, it also waits until the infra etcd listens. */

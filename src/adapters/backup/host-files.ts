@@ -14,6 +14,7 @@ import {
   type SettingValues,
 } from '../../domain/settings/effective.ts';
 import { isChangedByApi } from '../../domain/settings/effects.ts';
+import { withoutRetired } from '../../domain/settings/retired.ts';
 
 type Saved = Pick<ClusterState, 'settings' | 'defaults' | 'addresses'> & { readonly imageInputs: Readonly<Record<string, string>> };
 
@@ -91,7 +92,12 @@ export const isFile = (path: string): boolean => existsSync(path) && statSync(pa
 function readSaved(stateFolder: string): Saved {
   const read = (file: string): object => JSON.parse(readFileSync(join(stateFolder, file), 'utf8')) as object;
   const saved = read('settings.json') as Saved;
-  return { ...saved, settings: withoutIdleStorage(saved.settings, read('rig.json')) };
+  return {
+    ...saved,
+    settings: withoutRetired(withoutIdleStorage(saved.settings, read('rig.json'))),
+    ...(saved.defaults && { defaults: withoutRetired(saved.defaults) }),
+    addresses: withoutRetired(saved.addresses),
+  };
 }
 
 function readFolder(folder: string): Record<string, string> {

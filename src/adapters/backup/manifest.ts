@@ -1,6 +1,7 @@
 /** The manifest of a backup: everything that a restore needs besides the archive of the share. */
 import { RegentError } from '../../domain/errors.ts';
 import { requireKnownFormat } from '../../domain/formats.ts';
+import { withoutRetired } from '../../domain/settings/retired.ts';
 
 type Texts = Readonly<Record<string, string>>;
 
@@ -41,6 +42,9 @@ export interface Manifest extends ClusterState {
   readonly archiveSha256: string;
 }
 
+/** The fields whose keys are settings. */
+const settingFields = ['settings', 'defaults', 'deployed', 'settingFiles', 'addresses'] as const;
+
 /** @throws {RegentError} `REGENT_UNKNOWN_FORMAT` or `REGENT_BACKUP_DAMAGED` */
 export function parseManifest(json: string, id: string): Manifest {
   let found: Partial<Record<keyof Manifest, unknown>>;
@@ -59,6 +63,7 @@ export function parseManifest(json: string, id: string): Manifest {
       isTexts,
     );
   if (!isValid) throw damagedBackup(id, 'its manifest is invalid');
+  for (const field of settingFields) if (found[field] !== undefined) found[field] = withoutRetired(found[field] as Texts);
   return found as Manifest;
 }
 

@@ -3,13 +3,13 @@ import { restartIfCompiled } from '../../util/compile-cache.ts';
 import type { Options } from '../../config/options.ts';
 import { settingsToRun, sourcesOf } from '../../config/sources.ts';
 import type { Output } from '../../util/output.ts';
-import { prepareDaemon } from '../../targets/daemon-mode.ts';
+import { isGeneratedConfig, prepareDaemon } from '../../targets/daemon-mode.ts';
 import { backupPrograms, provideNeeds } from '../../provision/needs/needs.ts';
 
 type RunOptions = Options & { readonly config?: string };
 
 export async function run(options: RunOptions, output: Output): Promise<number> {
-  const sources = sourcesOf(options, process.env);
+  const sources = sourcesOf(options, process.env, { isGenerated: options.config !== undefined && isGeneratedConfig(options.config) });
   const given = settingsToRun(sources);
   const isEgressGiven = sources.some(({ values }) => values['egress'] !== undefined);
   await provideNeeds({ page: true, programs: given.backupRepository === undefined ? {} : backupPrograms }, output);

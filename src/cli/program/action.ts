@@ -4,6 +4,7 @@ import { environmentName, readSetting, settingSpecs } from '../../domain/setting
 import { namedOutput, selectedOutput, outputOf } from '../named-output.ts';
 import { describeError, errorDocument, exitStatusOf, type Output } from '../../util/output.ts';
 import type { Options } from '../../config/options.ts';
+import { refuseRetiredOptions } from './options.ts';
 
 /** Validates --name against its setting's rules, for the commands that read no other settings. */
 function checkName(command: Command, { name }: Options): void {
@@ -37,6 +38,7 @@ export function createAct(finish: (status: number) => void): Act {
       const selection = takesFile ? { config: command.args[0] ?? options['config'] } : options;
       const output = await (selectsCluster || takesFile ? selectedOutput : namedOutput)(outputOf(options), selection, process.env);
       try {
+        refuseRetiredOptions(command);
         checkName(command, options);
         finish(await (await load())(options, output, command.args));
       } catch (error) {

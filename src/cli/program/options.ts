@@ -2,6 +2,7 @@
 import { Option, type Command } from 'commander';
 import { warnOnce } from '../../config/warnings.ts';
 import { settingSpecs, type SettingsCommand, type SettingSpec } from '../../domain/settings.ts';
+import { refuseRetired, retiredSettings } from '../../domain/settings/retired.ts';
 
 /** Lets an option that takes a comma-separated list be repeated. */
 export const appendToList = (value: string, before?: string): string => (before === undefined ? value : `${before},${value}`);
@@ -37,6 +38,21 @@ export function withSettings(command: Command, which: SettingsCommand): Command 
       .option('--reset', 'forget the settings saved by earlier runs; data and tokens are kept')
       .option('--unset <SETTING[,SETTING]>', 'forget these saved settings', appendToList);
   return command.option('--config <FILE>', 'read settings from a YAML file whose keys are the option names');
+}
+
+/** Accepts the options of removed settings, so that the command can say what became of them. */
+export function addRetiredOptions(command: Command): void {
+  for (const { flag } of retiredSettings.filter(({ values }) => values === undefined))
+    if (command.options.some(({ long }) => long === '--config') && !command.options.some(({ long }) => long === `--${flag}`))
+      command.addOption(new RetiredOption(`--${flag} [VALUE]`).hideHelp()).addOption(new RetiredOption(`--no-${flag}`).hideHelp());
+}
+
+class RetiredOption extends Option {}
+
+/** @throws {UsageError} if the command line has such an option */
+export function refuseRetiredOptions(command: Command): void {
+  for (const option of command.options.filter((each) => each instanceof RetiredOption))
+    if (command.getOptionValueSource(option.attributeName()) === 'cli') refuseRetired(`--${option.name()}`, option.name());
 }
 
 export function withName(command: Command): Command {

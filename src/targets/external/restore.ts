@@ -7,6 +7,7 @@ import { importSecrets } from '../../adapters/backup/stored-secrets.ts';
 import { infraEtcdFrom } from '../../adapters/store/infra-etcd.ts';
 import { RegentError, UsageError } from '../../domain/errors.ts';
 import { readSettings, settingSpecs } from '../../domain/settings.ts';
+import { refuseRetired } from '../../domain/settings/retired.ts';
 import { refuseData, refuseNotebookDir } from '../../domain/settings/topics/notebooks.ts';
 import { printResult, type Output } from '../../util/output.ts';
 import { sourcesOf } from '../../config/sources.ts';
@@ -74,6 +75,7 @@ function override(restored: Readonly<Record<string, string>>, options: Options):
   const sources = sourcesOf(options, process.env);
   const flags = settingSpecs.map(({ flag }) => flag);
   const unset = typeof options['unset'] === 'string' ? options['unset'].split(',') : [];
+  for (const flag of unset) refuseRetired('--unset', flag);
   const unknown = unset.find((flag) => !flags.includes(flag));
   if (unknown !== undefined) throw new UsageError(`--unset: unknown setting "${unknown}"`);
   const isDropped = (flag: string): boolean =>

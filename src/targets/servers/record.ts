@@ -1,5 +1,6 @@
 /** What every host stores about its deployment. A step is recorded before it is taken, so that any workstation can resume it. */
 import { RegentError } from '../../domain/errors.ts';
+import { withoutRetired } from '../../domain/settings/retired.ts';
 import type { Deployment } from './deployment.ts';
 import { attempt } from '../../util/attempt.ts';
 
@@ -52,5 +53,15 @@ export function parseRecord(text: string, subject: string): HostRecord {
   const hosts = record.deployment?.hosts;
   const isListed = hosts instanceof Array && hosts.some(({ index }) => index === record.self);
   if (record.format !== recordFormat || !Number.isInteger(record.serial) || !isListed) throw damaged;
-  return record as HostRecord;
+  const { deployment, settled } = record as HostRecord;
+  return {
+    ...(record as HostRecord),
+    deployment: migrated(deployment),
+    settled: settled && { ...settled, deployment: migrated(settled.deployment) },
+  };
+}
+
+function migrated(deployment: Deployment): Deployment {
+  const { values, applied } = deployment;
+  return { ...deployment, values: withoutRetired(values), ...(applied && { applied: withoutRetired(applied) }) };
 }

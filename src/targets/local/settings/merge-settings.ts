@@ -11,6 +11,7 @@ import {
   type SettingSpec,
 } from '../../../domain/settings.ts';
 import { excerpt, suggestSetting } from '../../../domain/settings/messages.ts';
+import { refuseRetired } from '../../../domain/settings/retired.ts';
 import { shellQuote } from '../../../util/shell.ts';
 import { savedSpecs, type SettingValues } from './saved-settings.ts';
 import { pickValues, shownValue } from '../../../domain/settings/effective.ts';
@@ -82,6 +83,7 @@ export function mergeSettings(
 export function droppedBy({ reset, unset, tls }: Readonly<Record<string, unknown>>): ReadonlyMap<string, string> {
   const flags = savedSpecs.map(({ flag }) => flag);
   const named = typeof unset === 'string' ? unset.split(',').map((flag) => flag.trim()) : [];
+  for (const flag of named) refuseRetired('--unset', flag);
   const unknown = named.find((flag) => !flags.includes(flag));
   if (unknown !== undefined)
     throw new UsageError(`--unset: unknown setting "${excerpt(unknown)}"`, { next: suggestSetting(unknown, flags) });

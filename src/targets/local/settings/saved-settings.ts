@@ -8,6 +8,7 @@ import { writeDurably } from '../../../util/files.ts';
 import type { LocalCluster, ClusterPaths } from '../description.ts';
 import { attempt } from '../../../util/attempt.ts';
 import type { SettingValues } from '../../../domain/settings/effective.ts';
+import { withoutRetired } from '../../../domain/settings/retired.ts';
 
 const format = 1;
 
@@ -54,7 +55,12 @@ export function readSavedSettings(folders: Folders, cluster: Layout | null): Sav
     return refuse(`has format ${found}, and this release reads format ${format}`, 'Use the release that wrote it');
   if (found !== format || !isValues(settings) || !isValues(defaults ?? {}) || !isValues(addresses) || !isValues(imageInputs))
     return refuse('is damaged', 'Restore the file');
-  return { settings, ...(isValues(defaults) && { defaults }), addresses, imageInputs };
+  return {
+    settings: withoutRetired(settings),
+    ...(isValues(defaults) && { defaults: withoutRetired(defaults) }),
+    addresses: withoutRetired(addresses),
+    imageInputs: withoutRetired(imageInputs),
+  };
 }
 
 /** Replaces the file atomically and durably. */
@@ -71,7 +77,7 @@ export function preserveSettings(folders: Folders, cluster: Layout): void {
 /** The effective settings that `up` gave the daemon; `null` if there are none. */
 export function readDaemonConfig({ run }: Pick<Folders, 'run'>): SettingValues | null {
   const document = attempt(() => parse(readFileSync(join(run, 'regent.yaml'), 'utf8')) as Record<string, unknown>);
-  return document && Object.fromEntries(Object.entries(document).map(([flag, value]) => [flag, String(value)]));
+  return document && withoutRetired(Object.fromEntries(Object.entries(document).map(([flag, value]) => [flag, String(value)])));
 }
 
 /** Extracts the user's settings from the daemon's configuration, which also has defaults and values that `up` computes at every start. */

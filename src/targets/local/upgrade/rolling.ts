@@ -107,7 +107,7 @@ function upgradeSteps(cluster: LocalCluster, record: UpgradeRecord, start: Start
     await whileUp(name, async () => {
       versions.select(name, record.to);
       writeDescription(upgraded);
-      writeConfig(name, { ...gatherSettings({ config: configPath(name) }, {}), image: upgraded.image });
+      writeConfig(name, { ...gatherSettings({ config: configPath(name) }, {}, { isGenerated: true }), image: upgraded.image });
       await switchInfraEtcd(upgraded, wanted);
     });
     if (isBootServiceInstalled(name)) await writeBootService(name);

@@ -6,6 +6,6 @@ import type { Finding } from '../../../provision/checks/result.ts';
 import type { Placement } from '../part.ts';
 
 export function examineSiteAgents({ paths }: Placement): Promise<readonly Finding[]> {
-  const settings = gatherSettings({ config: paths.daemonConfig }, {});
+  const settings = gatherSettings({ config: paths.daemonConfig }, {}, { isGenerated: true });
   return examineAgents(settings, { cgroupVersion: hostCgroupVersion(), hasExecutorWrapper: false });
 }

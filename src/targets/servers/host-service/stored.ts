@@ -7,7 +7,7 @@ import type { ClusterStore } from '../../../ports/cluster-store.ts';
 import { gatherSettings } from '../../../config/sources.ts';
 
 export async function withStore<T>({ paths }: Placement, read: (store: ClusterStore, settings: DaemonSettings) => Promise<T>): Promise<T> {
-  const settings = daemonSettings(gatherSettings({ config: paths.daemonConfig }, {}));
+  const settings = daemonSettings(gatherSettings({ config: paths.daemonConfig }, {}, { isGenerated: true }));
   const { name: clusterName, keyFile, infraEtcd } = settings;
   const store = createClusterStore({ endpoints: infraEtcdFrom(infraEtcd, settings), clusterName, keyFile, readOnly: true });
   try {

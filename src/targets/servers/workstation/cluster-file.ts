@@ -92,13 +92,6 @@ export function requireDeployable(file: ClusterFile): void {
       "Set it to an unused address in the hosts' subnet, or to none behind a load balancer.",
     );
   for (const [flag, next] of Object.entries(inapplicable)) if (flag in values) refuse(file, flag, 'does not apply to a deployment', next);
-  if (settings.shareCache === 'on' || settings.shareCache === 'buffered')
-    refuse(
-      file,
-      'share-cache',
-      'a cache on each server would return stale files',
-      `Use 1s or off: only a local cluster has ${settings.shareCache}.`,
-    );
   if (settings.shareCache === '1s' && settings.storage !== undefined)
     refuse(
       file,

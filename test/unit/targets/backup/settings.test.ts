@@ -10,6 +10,7 @@ import { parseManifest, type Manifest } from '../../../../src/adapters/backup/ma
 import { formats } from '../../../../src/domain/formats.ts';
 import { readSettings, type SettingSpec } from '../../../../src/domain/settings.ts';
 import { defaultsOf, valuesOf, type SettingValues } from '../../../../src/domain/settings/effective.ts';
+import { findRetired } from '../../../../src/domain/settings/retired.ts';
 import { relocateSettings } from '../../../../src/targets/backup/restore-job.ts';
 import { mergeSettings } from '../../../../src/targets/local/settings/merge-settings.ts';
 import { withFittingMemory } from '../../../../src/targets/local/lifecycle/start-plan.ts';
@@ -42,7 +43,9 @@ const samples = [
 /** A valid value that is not the default. */
 function otherValue({ flag, read, fallback, allowed, isPath }: SettingSpec): string {
   if (isPath !== undefined || flag === 'image') return keyFile;
-  const value = [...samples, ...allowed.split(/[ ,]+/)].find((text) => read(text) !== null && text !== String(fallback));
+  const value = [...samples, ...allowed.split(/[ ,]+/)].find(
+    (text) => read(text) !== null && !findRetired(flag, text) && text !== String(fallback),
+  );
   return value ?? assert.fail(`add a sample for ${flag}`);
 }
 
@@ -125,7 +128,7 @@ test('the stored default of mem gives way on a machine that is too small, but a 
 });
 
 test('the cache does not follow a cluster onto a provided share, or back', async () => {
-  assert.equal((await restoreLocally(localBackup({ 'share-cache': 'on' }), { storage: '/srv' }))['share-cache'], undefined);
+  assert.equal((await restoreLocally(localBackup({ 'share-cache': '1s' }), { storage: '/srv' }))['share-cache'], undefined);
   assert.equal((await restoreLocally(localBackup({ storage: '/srv' })))['share-cache'], undefined);
   assert.deepEqual(restoreOnServers(serversBackup({}), { storage: '/srv' }).original, { egressMode: 'routed' });
 });
@@ -139,7 +142,7 @@ test('a storage that 0.6.0 saved and ignored is not restored', async () => {
 test('a cluster that has stored no defaults since its upgrade from 0.6.0 is restored with the settings of its daemon', async () => {
   for (const given of [{}, { storage: '/ignored' }])
     for (const spec of savedSpecs.filter(({ flag, isPath }) => isPath === undefined && flag !== 'storage')) {
-      const taken = { 'share-cache': 'buffered', 'egress-mode': 'routed', mem: '900', [spec.flag]: otherValue(spec) };
+      const taken = { 'share-cache': '1s', 'egress-mode': 'routed', mem: '900', [spec.flag]: otherValue(spec) };
       const expected = await restoreLocally(localBackup({}, taken));
       writeSavedSettings(folders, { settings: given, addresses: {}, imageInputs: {} });
       assert.deepEqual(await restoreLocally(backUp({ ...taken, ...given })), expected, `${spec.flag} ${JSON.stringify(given)}`);
@@ -171,14 +174,8 @@ test('a restored value of apply lasts until its key is edited, or until undeploy
 
 test('a restore on servers lists the settings that the file lacks, without their passwords', () => {
   restoreOnServers(serversBackup({ logins: 'true', 'https-port': '8443', 'egress-proxy': 'http://ann:hunter2@proxy:3128' }), {});
-  restoreOnServers(localBackup({ timezone: 'Asia/Tokyo' }, { 'share-cache': 'buffered' }), {});
-  assert.deepEqual(warnings.match(/(?<=the setting )\S+/g)?.toSorted(), [
-    'egress-proxy',
-    'https-port',
-    'logins',
-    'share-cache',
-    'timezone',
-  ]);
+  restoreOnServers(localBackup({ timezone: 'Asia/Tokyo' }), {});
+  assert.deepEqual(warnings.match(/(?<=the setting )\S+/g)?.toSorted(), ['egress-proxy', 'https-port', 'logins', 'timezone']);
   assert.doesNotMatch(warnings, /hunter2/);
 });
 

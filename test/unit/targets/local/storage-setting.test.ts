@@ -33,7 +33,7 @@ test('a value that 0.6.0 saved and ignored leaves the cluster on GlusterFS', () 
 });
 
 test("a folder refuses share-cache, and ignores a backup's value", () => {
-  assert.throws(() => merge({ storage, shareCache: 'on' }, null), /applies only to GlusterFS/);
+  assert.throws(() => merge({ storage, shareCache: '1s' }, null), /applies only to GlusterFS/);
   assert.equal(merge({ storage }, null, { 'share-cache': 'on' }).settings.shareCache, 'off');
 });
 

@@ -59,7 +59,7 @@ test('a client reads a released error, and disconnects', async () => {
 
 test('the host service answers a released request with a released reply', async (t) => {
   const { readFileSync } = fs;
-  const record = JSON.stringify({ format: 1, serial: 1, self: 1, deployment: { hosts: [{ index: 1 }] } });
+  const record = JSON.stringify({ format: 1, serial: 1, self: 1, deployment: { hosts: [{ index: 1 }], values: {} } });
   t.mock.method(fs, 'readFileSync', (...args: Parameters<typeof readFileSync>) =>
     args[0] === hostPaths('lab').record ? record : readFileSync(...args),
   );

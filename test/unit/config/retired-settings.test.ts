@@ -1,0 +1,122 @@
+// @tags linux
+import assert from 'node:assert/strict';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { after, test } from 'node:test';
+import { stringify } from 'yaml';
+import { readHostFiles } from '../../../src/adapters/backup/host-files.ts';
+import { parseManifest } from '../../../src/adapters/backup/manifest.ts';
+import { makeProgram } from '../../../src/cli/main.ts';
+import { gatherSettings, sourcesOf } from '../../../src/config/sources.ts';
+import { readSettings } from '../../../src/domain/settings.ts';
+import { retiredSettings, type RetiredSetting } from '../../../src/domain/settings/retired.ts';
+import { isGeneratedConfig } from '../../../src/targets/daemon-mode.ts';
+import { configPath } from '../../../src/targets/local/access/cluster-files.ts';
+import { droppedBy } from '../../../src/targets/local/settings/merge-settings.ts';
+import { readDaemonConfig, readSavedSettings, writeSavedSettings } from '../../../src/targets/local/settings/saved-settings.ts';
+import { parseRecord } from '../../../src/targets/servers/record.ts';
+
+// The list has only values so far.
+(retiredSettings as RetiredSetting[]).push({ flag: 'former-mode', release: '0.9.0', reason: 'It has no effect.' });
+
+const folder = mkdtempSync(join(tmpdir(), 'regent-retired-'));
+after(() => rmSync(folder, { recursive: true }));
+const folders = { run: folder, state: folder };
+const kept = { nodes: '5' };
+const stored = { ...kept, 'former-mode': 'fast', 'share-cache': 'buffered' };
+
+function write(name: string, text: string): string {
+  writeFileSync(join(folder, name), text);
+  return join(folder, name);
+}
+
+const refusal = (message: RegExp): object => ({ code: 'REGENT_USAGE', message, next: /^Delete this setting\./ });
+const writeOldSettings = (): string =>
+  write('settings.json', JSON.stringify({ format: 1, settings: stored, defaults: stored, addresses: stored, imageInputs: stored }));
+
+test('saved settings lose what is retired, and their file does at its next write', () => {
+  const file = writeOldSettings();
+  const saved = readSavedSettings(folders, null);
+  assert.deepEqual(saved, { settings: kept, defaults: kept, addresses: kept, imageInputs: kept });
+  writeSavedSettings(folders, saved);
+  assert.doesNotMatch(readFileSync(file, 'utf8'), /former-mode|buffered/);
+});
+
+test("the daemon's configuration loses what is retired, so that `upgrade` sees only a newer release's setting as unknown", () => {
+  write('regent.yaml', stringify({ ...stored, 'later-mode': 'fast' }));
+  assert.deepEqual(readDaemonConfig(folders), { ...kept, 'later-mode': 'fast' });
+  write('regent.yaml', stringify({ 'share-cache': '1s' }));
+  assert.deepEqual(readDaemonConfig(folders), { 'share-cache': '1s' });
+});
+
+test('a daemon starts with the configuration that the last release generated, but not with such a file of the user', () => {
+  const config = write('regent.yaml', stringify(stored));
+  assert.deepEqual(gatherSettings({ config }, {}, { isGenerated: true }), { ...readSettings([]), nodes: 5 });
+  assert.throws(() => gatherSettings({ config }, {}), refusal(/former-mode was removed/));
+  assert.deepEqual([configPath('team'), config, '/etc/regent-undeployed/regent.yaml'].map(isGeneratedConfig), [true, false, false]);
+});
+
+test("a deployment's record loses what is retired", () => {
+  const recordWith = (values: object): object => {
+    const deployment = { hosts: [{ index: 1 }], values, applied: values };
+    return { format: 1, serial: 1, self: 1, deployment, settled: { deployment, parts: [] } };
+  };
+  assert.deepEqual(parseRecord(JSON.stringify(recordWith(stored)), 'the record'), recordWith(kept));
+});
+
+test('a backup loses what is retired, when it is restored and when it is written', () => {
+  const manifestWith = (values: object): object => ({
+    format: 1,
+    deployment: 'up',
+    keyFile: '',
+    regentVersion: '0.8.0',
+    repository: '',
+    archiveSha256: '',
+    secrets: stored,
+    tlsFiles: {},
+    settings: values,
+    defaults: values,
+    deployed: values,
+    addresses: values,
+    settingFiles: values,
+  });
+  assert.deepEqual(parseManifest(JSON.stringify(manifestWith(stored)), 'id'), manifestWith(kept));
+
+  writeOldSettings();
+  write('rig.json', '{}');
+  const files = readHostFiles({ ...readSettings([]), keyFile: write('key', 'key') }, assert.fail);
+  assert.doesNotMatch(JSON.stringify(files), /former-mode|buffered/);
+});
+
+test('a retired value is refused in every spelling, in a file, the environment and an option', () => {
+  for (const value of ['on', 'buffered', 'Buffered', 'true', 'yes', ' on ']) {
+    const config = write('own.yaml', `nodes: 3\nshare-cache: ${value}\n`);
+    assert.throws(
+      () => sourcesOf({ config, shareCache: 'off' }, {}),
+      refusal(/key share-cache \(line 2\): the value .* removed in Regent 0.9.0/),
+    );
+    assert.throws(() => sourcesOf({}, { REGENT_SHARE_CACHE: value }), refusal(/^REGENT_SHARE_CACHE: the value/));
+    assert.throws(() => sourcesOf({ shareCache: value }, {}), refusal(/^--share-cache: the value/));
+  }
+  for (const shareCache of ['off', '1s']) assert.equal(gatherSettings({ shareCache }, {}).shareCache, shareCache);
+});
+
+test('a retired setting is refused in a file, the environment and --unset', () => {
+  for (const line of ['former-mode: fast', 'former-mode:', 'former-mode: {a: b}'])
+    assert.throws(() => sourcesOf({ config: write('own.yaml', line) }, {}), refusal(/line 1\): the setting former-mode was removed/));
+  assert.throws(() => sourcesOf({}, { REGENT_FORMER_MODE: 'fast' }), refusal(/^REGENT_FORMER_MODE: the setting/));
+  assert.throws(() => droppedBy({ unset: 'former-mode' }), refusal(/^--unset: the setting/));
+});
+
+test('a retired option is refused before the command runs, and is absent from the help', async (t) => {
+  for (const line of ['run --former-mode fast', 'run --former-mode', 'gateway --no-former-mode', 'apply --former-mode=fast']) {
+    const written = t.mock.method(process.stderr, 'write', () => true);
+    let status = 0;
+    await makeProgram((value) => (status = value)).parseAsync([...line.split(' '), '--config', join(folder, 'absent')], { from: 'user' });
+    written.mock.restore();
+    assert.equal(status, 2, line);
+    assert.match(String(written.mock.calls[0]?.arguments[0]), /--former-mode: the setting former-mode was removed.*Delete this setting/s);
+  }
+  for (const command of makeProgram(() => undefined).commands) assert.doesNotMatch(command.helpInformation(), /former-mode/);
+});
