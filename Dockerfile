@@ -14,7 +14,7 @@ FROM ${BASE_IMAGE}
 # A build cannot create the mount namespaces in which Regent builds the node image, so the first start builds it.
 RUN apt-get update \
   && DEBIAN_FRONTEND=noninteractive apt-get install --yes --no-install-recommends \
-    bindfs ca-certificates conntrack containerd docker-cli docker.io e2fsprogs glusterfs-cli glusterfs-client glusterfs-server \
+    bindfs ca-certificates conntrack containerd docker-cli docker.io e2fsprogs \
     iproute2 ipset iptables kmod mmdebstrap mount nftables openssh-client openssl procps python3 python3-venv \
     restic runc runit util-linux \
   && apt-get clean \

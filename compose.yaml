@@ -21,7 +21,7 @@ services:
       # REGENT_NOTEBOOK_DIR: /srv/notebooks
       # REGENT_DATA: /srv/datasets
       # REGENT_EGRESS: pypi.org,files.pythonhosted.org
-      ## This keeps the files in the volume `storage`, which is much faster than GlusterFS. Set it before the first start.
+      ## This keeps the files in the volume `storage`, apart from the cluster's state. Set it before the first start.
       # REGENT_STORAGE: /srv/regent
     volumes:
       # These two volumes hold your notebooks. `docker compose down -v` deletes them.

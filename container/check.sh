@@ -20,7 +20,7 @@ mounted_at() { awk -v path="$1" '$2 == path { type = $3 } END { print type }' "$
 
 # A kernel without user namespaces lacks the file.
 if grep -qsvE '^ *0 +0 +4294967295$' "$root/proc/self/uid_map"; then
-  refuse 'this container is in a user namespace, as with rootless Docker, but GlusterFS needs real root' \
+  refuse 'this container is in a user namespace, as with rootless Docker, but the cluster needs real root' \
     'Use an engine that runs as root: docker context use default. If it has userns-remap, add "userns_mode: host" to the service.'
 fi
 
@@ -37,7 +37,7 @@ done
 
 # Opening the device also makes the host load the module.
 { true <"$root/dev/fuse"; } 2>/dev/null ||
-  refuse 'cannot open /dev/fuse, which the shared storage needs' 'Run "sudo modprobe fuse" on the Docker host, and list the device under "devices".'
+  refuse 'cannot open /dev/fuse, which data folders and replicated storage need' 'Run "sudo modprobe fuse" on the Docker host, and list the device under "devices".'
 
 total_mib=$(awk '$1 == "MemTotal:" { print int($2 / 1024) }' "$root/proc/meminfo")
 ((total_mib >= needed_mib)) || refuse "the Docker host has $total_mib MiB of memory, but a cluster needs at least $needed_mib MiB" \

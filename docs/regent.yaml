@@ -185,12 +185,12 @@ mesos-roles: ["*"]
 # (release-vX.Y.Z.tgz, or a folder with calico and calico-felix or calico-node)
 #calico-bin: PATH
 
-# a folder that holds the share as `share`, instead of GlusterFS; with `run`, an agent's attribute `storage` overrides it
-# (an absolute path)
+# a folder that holds the share as `share`, or with `up` also `replicated` for the servers' engine (default: a folder in a local cluster's state, GlusterFS on servers); with `run`, an agent's attribute `storage` overrides it
+# (replicated, or a path that starts with /, ./ or ../)
 #storage: PATH
 
-# how the share is cached (default: buffered for a new local cluster, 1s for a new deployment, otherwise unchanged)
-# (buffered, on, off or 1s)
+# how GlusterFS caches file names (default: 1s for a new deployment, off for a new local cluster, otherwise unchanged)
+# (off or 1s)
 #share-cache: KIND
 
 # etcd's heartbeat interval, in milliseconds; auto: a tenth of election-ms if that is set, else 90 to 100

@@ -10,7 +10,7 @@ import { daysSince } from '../provision/image/age.ts';
 import { deploymentLines, hostTable } from '../targets/status/hosts-text.ts';
 import { describeKernelWait } from '../targets/operations/kernel-wait.ts';
 import { table } from '../util/output.ts';
-import type { Role, StatusReport, Versions } from '../targets/status/report.ts';
+import { describeShare, type Role, type StatusReport, type Versions } from '../targets/status/report.ts';
 
 /**
  * Formats the output of `regent status`.
@@ -54,7 +54,7 @@ export function statusText(report: StatusReport, verbose: boolean): string {
     [
       ...(status.applied === undefined ? [] : [`Size      ${status.size} containers, each with ${resourcesOf(status.applied)}`]),
       ...(status.applied?.egress === undefined ? [] : [`Egress    ${status.applied.egress.replaceAll(',', ', ')}`]),
-      ...(share?.folder == null ? [] : [`Storage   ${share.folder} (one copy, not replicated)`]),
+      ...(share === undefined ? [] : [`Storage   ${describeShare(share)}`]),
       ...(data.length === 0 ? [] : [`Data      ${data.join(', ')}`]),
       ...rolloutLine(status),
       ...[describeKernelWait(status) ?? []].flat().map((waiting) => `Kernels   ${waiting}`),

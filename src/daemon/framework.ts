@@ -1,4 +1,5 @@
 /** How the daemon describes itself and its tasks to Mesos. `doctor --trial` uses the same descriptions. */
+import { replicated } from '../domain/settings/topics/infrastructure.ts';
 import type { MesosClientOptions } from '../adapters/mesos/client.ts';
 import type { TaskTemplate } from '../domain/mesos/task-info.ts';
 import { externalMesosMemoryMib } from '../domain/settings.ts';
@@ -30,6 +31,6 @@ export function taskTemplateOf(settings: DaemonSettings, readKey: () => string):
     get authorizedKey() {
       return readKey();
     },
-    storagePath: settings.storage,
+    storagePath: settings.storage === replicated ? undefined : settings.storage,
   };
 }

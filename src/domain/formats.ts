@@ -1,7 +1,7 @@
 /** Versions of stored data. A release opens every earlier version and refuses a newer one without changing it. */
 import { RegentError } from './errors.ts';
 
-/** The versions that this release writes. The state folder's version also covers the share, whose bricks it holds. */
+/** The versions that this release writes. The state folder's version also covers the share that it holds. */
 export const formats = { stateFolder: 2, keyFile: 2, store: 2, backup: 1 } as const;
 
 /**
@@ -19,11 +19,14 @@ export const withLogins = (version: number): string => `${version}+logins`;
 /** The version of a state folder whose share is a folder of the host. An earlier release would start it on an empty GlusterFS volume. */
 export const withStorage = (version: number): string => `${version}+storage`;
 
-/** The suffix that a version of each kind may have. It stays valid on an earlier version when the format is raised. */
-const suffixed: Partial<Record<keyof typeof known, (version: number) => string>> = {
-  stateFolder: withStorage,
-  store: withLogins,
-  backup: withLogins,
+/** The version of a state folder that holds the share as a folder. An earlier release would serve empty or outdated bricks. */
+export const withFolder = (version: number): string => `${version}+folder`;
+
+/** The suffixes that a version of each kind may have. Each stays valid on an earlier version when the format is raised. */
+const suffixed: Partial<Record<keyof typeof known, readonly ((version: number) => string)[]>> = {
+  stateFolder: [withStorage, withFolder],
+  store: [withLogins],
+  backup: [withLogins],
 };
 
 /**
@@ -32,7 +35,8 @@ const suffixed: Partial<Record<keyof typeof known, (version: number) => string>>
  * @throws {RegentError} `REGENT_UNKNOWN_FORMAT` unless this release can open that version
  */
 export function requireKnownFormat(kind: keyof typeof known, version: unknown, subject: string): void {
-  for (let each = 1; each <= known[kind]; each += 1) if (version === each || version === (suffixed[kind]?.(each) ?? each)) return;
+  for (let each = 1; each <= known[kind]; each += 1)
+    if (version === each || suffixed[kind]?.some((suffix) => version === suffix(each)) === true) return;
   throw new RegentError(
     'REGENT_UNKNOWN_FORMAT',
     `${subject} has format ${JSON.stringify(version)}, but this release reads only formats 1 to ${known[kind]}`,

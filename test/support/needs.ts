@@ -4,7 +4,7 @@ import { logToStderr } from '../../src/provision/image/steps.ts';
 import { installNeeds } from '../../src/provision/needs/install.ts';
 import { backupPrograms, type Needs, type Programs } from '../../src/provision/needs/needs.ts';
 import { missingPrivilege, requirePrivileges } from '../../src/provision/needs/privileges.ts';
-import { clusterPrograms, glusterPrograms } from '../../src/provision/needs/cluster-host.ts';
+import { clusterPrograms, copyPrograms, glusterPrograms } from '../../src/provision/needs/cluster-host.ts';
 import { dataPrograms, zooKeeperPrograms } from '../../src/targets/local/lifecycle/needs.ts';
 
 interface TestNeeds extends Pick<Needs, 'programs' | 'page' | 'python'> {
@@ -18,7 +18,7 @@ const prometheus = { prometheus: 'prometheus', promtool: 'promtool' };
 const testHosts = { 'systemd-nspawn': 'systemd-container', 'mkfs.ext4': 'e2fsprogs' };
 const uplink = { slirp4netns: 'slirp4netns' };
 const features = { ...backupPrograms, ...dataPrograms, ...postgres };
-const peers = { nginx: 'nginx', rsync: 'rsync' };
+const peers = { nginx: 'nginx', setfacl: 'acl', setfattr: 'attr' };
 const contractTools = {
   ...dataPrograms,
   ...backupPrograms,
@@ -66,7 +66,7 @@ export async function installTestNeeds(tags: Iterable<string>): Promise<void> {
   if (hasCluster) requirePrivileges(`test ${clusterSuite}`);
   const needs: Needs = {
     programs: {
-      ...(hasCluster && { ...clusterPrograms, ...glusterPrograms, mmdebstrap: 'mmdebstrap' }),
+      ...(hasCluster && { ...clusterPrograms, ...glusterPrograms, ...copyPrograms, mmdebstrap: 'mmdebstrap' }),
       ...Object.fromEntries(selected.flatMap(([, { programs = {} }]) => Object.entries(programs))),
     },
     page: hasCluster || selected.some(([, { page }]) => page),

@@ -5,14 +5,7 @@ import { dirname, join } from 'node:path';
 import { settingSpecs, type Settings } from '../../domain/settings.ts';
 import { readKeyFile } from '../store/key-file.ts';
 import { isPlainName, type ClusterState } from './manifest.ts';
-import {
-  defaultsOf,
-  pickValues,
-  valuesOf,
-  withoutIdleCache,
-  withoutIdleStorage,
-  type SettingValues,
-} from '../../domain/settings/effective.ts';
+import { defaultsOf, pickValues, valuesOf, withoutIdleCache, type SettingValues } from '../../domain/settings/effective.ts';
 import { isChangedByApi } from '../../domain/settings/effects.ts';
 import { withoutRetired } from '../../domain/settings/retired.ts';
 
@@ -70,7 +63,7 @@ export function readHostFiles(
     keyFile: readFileSync(effective.keyFile, 'base64'),
     settings,
     defaults: {
-      ...(saved?.defaults ?? defaultsOf(withoutIdleStorage(valuesOf(effective), settings), settings)),
+      ...(saved?.defaults ?? defaultsOf(valuesOf(effective), settings)),
       ...(isLocal && valuesOf({ pool: effective.pool })),
       ...(deployed && withoutIdleCache({ 'share-cache': deployed.shareCache ?? 'off' }, deployed.values)),
     },
@@ -90,11 +83,10 @@ function unsavedChanges(effective: Settings, { settings, defaults = valuesOf(eff
 export const isFile = (path: string): boolean => existsSync(path) && statSync(path).isFile();
 
 function readSaved(stateFolder: string): Saved {
-  const read = (file: string): object => JSON.parse(readFileSync(join(stateFolder, file), 'utf8')) as object;
-  const saved = read('settings.json') as Saved;
+  const saved = JSON.parse(readFileSync(join(stateFolder, 'settings.json'), 'utf8')) as Saved;
   return {
     ...saved,
-    settings: withoutRetired(withoutIdleStorage(saved.settings, read('rig.json'))),
+    settings: withoutRetired(saved.settings),
     ...(saved.defaults && { defaults: withoutRetired(saved.defaults) }),
     addresses: withoutRetired(saved.addresses),
   };

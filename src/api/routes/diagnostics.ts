@@ -35,6 +35,7 @@ const verification = s.object({
     s.object({ id: s.string(), title: s.string(), ok: s.boolean(), probes: s.integer(), failed: s.array(s.string()), tookMs: s.integer() }),
   ),
   notChecked: s.array(s.object({ id: s.string(), what: s.string('The part of the condition that the daemon cannot probe') })),
+  storage: s.optional(s.string("Describes a local cluster's storage")),
   starved: s.array(s.string()),
   warnings: s.array(s.string()),
 });

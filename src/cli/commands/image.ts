@@ -9,7 +9,8 @@ import { printResult, type Output } from '../../util/output.ts';
 import { daysSince } from '../../provision/image/age.ts';
 import { requireWritable } from '../../provision/needs/installer.ts';
 import { provideNeeds } from '../../provision/needs/needs.ts';
-import { checkHostFor, clusterPrograms, sharePrograms } from '../../provision/needs/cluster-host.ts';
+import { sharePrograms } from '../../targets/local/share/choice.ts';
+import { checkHostFor, clusterPrograms } from '../../provision/needs/cluster-host.ts';
 
 type ImageOptions = Options & { readonly config?: string; readonly renew?: boolean; readonly compileEtcd?: boolean };
 
@@ -27,7 +28,15 @@ export async function image(options: ImageOptions, output: Output): Promise<numb
     config === undefined ? defaultPackages : (await import('../../targets/servers/workstation/image.ts')).readImagePackages(config);
   // With the programs too, a later `up` needs no network.
   await provideNeeds(
-    { programs: { ...clusterPrograms, ...sharePrograms({ storage: process.env['REGENT_STORAGE'] }) }, image: packages, renew, compileEtcd },
+    {
+      programs: {
+        ...clusterPrograms,
+        ...sharePrograms({ name: process.env['REGENT_NAME'] ?? 'regent', storage: process.env['REGENT_STORAGE'] }),
+      },
+      image: packages,
+      renew,
+      compileEtcd,
+    },
     output,
   );
   // A choice that changes nothing is recorded too, because it allows replacing a cluster's compiled etcd.

@@ -2,6 +2,8 @@ import { statSync } from 'node:fs';
 import { restartIfCompiled } from '../../util/compile-cache.ts';
 import type { Options } from '../../config/options.ts';
 import { settingsToRun, sourcesOf } from '../../config/sources.ts';
+import { UsageError } from '../../domain/errors.ts';
+import { replicated } from '../../domain/settings/topics/infrastructure.ts';
 import type { Output } from '../../util/output.ts';
 import { isGeneratedConfig, prepareDaemon } from '../../targets/daemon-mode.ts';
 import { backupPrograms, provideNeeds } from '../../provision/needs/needs.ts';
@@ -9,8 +11,11 @@ import { backupPrograms, provideNeeds } from '../../provision/needs/needs.ts';
 type RunOptions = Options & { readonly config?: string };
 
 export async function run(options: RunOptions, output: Output): Promise<number> {
-  const sources = sourcesOf(options, process.env, { isGenerated: options.config !== undefined && isGeneratedConfig(options.config) });
+  const isGenerated = options.config !== undefined && isGeneratedConfig(options.config);
+  const sources = sourcesOf(options, process.env, { isGenerated });
   const given = settingsToRun(sources);
+  if (given.storage === replicated && !isGenerated)
+    throw new UsageError('storage: replicated is only for `up`', { next: 'Give the folder in which the agents have the share.' });
   const isEgressGiven = sources.some(({ values }) => values['egress'] !== undefined);
   await provideNeeds({ page: true, programs: given.backupRepository === undefined ? {} : backupPrograms }, output);
   const { runDaemon } = await import('../../daemon/daemon.ts');

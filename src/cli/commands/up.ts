@@ -17,6 +17,7 @@ import { shellQuote } from '../../util/shell.ts';
 import { describeFolder, recordedFolders } from '../../provision/data-folders/folder.ts';
 import { clusterPaths } from '../../targets/local/description.ts';
 import { shareOf } from '../../targets/local/share/share.ts';
+import { describeShare } from '../../targets/status/report.ts';
 import { checkHostFor } from '../../provision/needs/cluster-host.ts';
 
 export async function up(options: Options, output: Output): Promise<number> {
@@ -52,7 +53,7 @@ function report(
     .map(({ name, address, agent, containerId, taskId }) => ({ name, address, agent, containerId, leader: taskId === status.leader }))
     .sort((a, b) => ((a.name ?? '') < (b.name ?? '') ? -1 : 1));
   const dataFolders = recordedFolders(clusterPaths(local.name));
-  const { folder } = shareOf(local);
+  const share = shareOf(local);
   const document = {
     name: local.name,
     jupyterUrl,
@@ -72,7 +73,7 @@ function report(
     ...(etcdRestore === null ? [] : [...describeRestore(etcdRestore), '']),
     `Jupyter    ${jupyterUrl}`,
     ...(local.notebookDir === undefined ? [] : [`Notebooks  ${local.notebookDir.path}`]),
-    ...(folder === null ? [] : [`Storage    ${folder}`]),
+    `Storage    ${share.folder ?? describeShare(share)}`,
     ...dataFolders.map((each) => `Data       ${describeFolder(each)}`),
     ...(inspector === null ? [] : [`Inspector  ${inspector}`]),
     ...(authorityFile === null ? [] : [`CA file    ${authorityFile} (import it into your browser, or pass it to curl --cacert)`]),

@@ -11,12 +11,13 @@ export async function verify(options: Options, output: Output): Promise<number> 
   return result.ok ? 0 : 1;
 }
 
-function linesOf({ conditions, notChecked, starved, warnings }: Verification): readonly string[] {
+function linesOf({ conditions, notChecked, storage, starved, warnings }: Verification): readonly string[] {
   return [
     ...conditions.flatMap(({ id, title, ok, probes, failed, tookMs }) => [
       `${ok ? '✓' : '✗'} ${id} ${title} (${probes} probes, ${tookMs} ms)`,
       ...failed.map((message) => `     ${message}`),
     ]),
+    ...(storage === undefined ? [] : [`storage: ${storage}`]),
     ...notChecked.map(({ id, what }) => `not checked (${id}): ${what}`),
     ...starved,
     ...warnings.map((warning) => `warning: ${warning}`),

@@ -4,6 +4,7 @@
  */
 import { withoutCredentials } from './messages.ts';
 import { settingSpecs, type Settings, type SettingSpec } from './table.ts';
+import { replicated } from './topics/infrastructure.ts';
 
 /** Values as text, by flag name. */
 export type SettingValues = Readonly<Record<string, string>>;
@@ -34,13 +35,7 @@ export function defaultsOf(effective: SettingValues, given: SettingValues): Sett
 
 /** Drops `share-cache` if the cluster has a provided share, because only GlusterFS has that cache. */
 export function withoutIdleCache(values: SettingValues, { storage }: Readonly<Record<string, string | undefined>>): SettingValues {
-  return pickValues(values, ({ flag }) => flag !== 'share-cache' || storage === undefined);
-}
-
-/** Drops `storage` if the cluster does not use it. Up to 0.6.0, `up` saved that setting and used GlusterFS all the same. */
-export function withoutIdleStorage(values: SettingValues, cluster: { readonly storage?: unknown }): SettingValues {
-  const { storage: _storage, ...others } = values;
-  return cluster.storage === undefined ? others : values;
+  return pickValues(values, ({ flag }) => flag !== 'share-cache' || storage === undefined || storage === replicated);
 }
 
 /** A value for display. Login rules look like a URL's credentials, but are none. */

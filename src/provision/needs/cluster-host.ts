@@ -2,7 +2,7 @@
 import { readFileSync, realpathSync, statSync } from 'node:fs';
 import { basename } from 'node:path';
 import { MachineError } from '../../domain/errors.ts';
-import { checkDisk, findProgram } from '../checks/host.ts';
+import { checkDisk, findProgram, missingPrograms } from '../checks/host.ts';
 import { cacheDirectory } from '../image/image.ts';
 import { mayInstall, type Programs } from './needs.ts';
 import { requirePrivileges, type Purpose } from './privileges.ts';
@@ -40,8 +40,14 @@ export const glusterPrograms: Programs = {
   gluster: 'glusterfs-cli',
   glusterfs: 'glusterfs-client',
 };
-/** The further programs that the share needs. */
-export const sharePrograms = ({ storage }: { readonly storage?: unknown }): Programs => (storage === undefined ? glusterPrograms : {});
+/** What moves a share to another storage. */
+export const copyPrograms: Programs = { rsync: 'rsync' };
+
+/** @throws {MachineError} if one is not installed */
+export function requirePrograms(programs: Programs): void {
+  const missing = missingPrograms(Object.keys(programs));
+  if (missing.length > 0) throw new MachineError(`missing programs: ${missing.join(', ')}`, { next: '`./regent up` installs them.' });
+}
 
 /** Refuses a host on which an installation would be in vain. @throws {MachineError} */
 export function checkHostFor(command: string, purpose: Purpose = 'cluster'): void {

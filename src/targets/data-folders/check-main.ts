@@ -84,7 +84,8 @@ async function refusePlace(place: Place, owner: number): Promise<void> {
   const overlapped = [...own, ...disks, installationRoot, cacheDirectory()].find((folder) => overlaps(place, placeOf(folder)));
   if (overlapped !== undefined) refuse(path, `overlaps Regent's own files in "${overlapped}"`);
   if (settings.notebookDir !== undefined && overlaps(place, placeOf(settings.notebookDir))) refuse(path, 'overlaps notebook-dir');
-  if (settings.storage !== undefined && overlaps(place, placeOf(`${settings.storage}/share`))) refuse(path, 'overlaps the share');
+  if (settings.storage?.startsWith('/') === true && overlaps(place, placeOf(`${settings.storage}/share`)))
+    refuse(path, 'overlaps the share');
   refuseNamedFiles(path, settings, config);
 }
 

@@ -3,7 +3,7 @@ import { mkdirSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import type { EtcdServers } from '../../adapters/calico/datastore.ts';
 import { RegentError } from '../../domain/errors.ts';
-import { formats, requireKnownFormat, withStorage } from '../../domain/formats.ts';
+import { formats, requireKnownFormat, withFolder, withStorage } from '../../domain/formats.ts';
 import { isClusterName } from '../../domain/settings.ts';
 import { writeDurably, tryReadJson } from '../../util/files.ts';
 
@@ -84,16 +84,17 @@ export interface LocalCluster {
   readonly calicoBinDir: string;
   readonly agents: readonly LocalAgent[];
   readonly notebookDir?: NotebookDir;
-  /** Absent with GlusterFS. Use `shareOf`. */
+  /** The user's folder for the share. Use `shareOf`. */
   readonly storage?: StorageFolder;
-  /** Whether all agents use one caching GlusterFS client. Absent if not, as in earlier releases. */
-  readonly shareCache?: boolean;
-  /** Whether that client caches for less than a second, and holds writes back: `share-cache: 1s`. */
-  readonly hasWriteBehind?: boolean;
+  /**
+   * The share in the state folder. If this and `storage` are absent, the cluster has the GlusterFS volume that was the default up to
+   * release 0.8.0, and moves to a folder when it can.
+   */
+  readonly ownShare?: 'folder' | 'replicated';
+  /** Whether the GlusterFS clients cache names: `share-cache: 1s`. */
+  readonly hasNameCache?: boolean;
   /** Absent with `egress-mode: proxy`, as in earlier releases. */
   readonly egressMode?: 'routed';
-  /** Whether that client has the cache of `on`, and holds writes back: `share-cache: buffered`. */
-  readonly isBuffered?: boolean;
 }
 
 export interface ClusterPaths {
@@ -148,9 +149,11 @@ export function parseDescriptionFile(file: string): LocalCluster | null {
   return cluster && { masters: cluster.mesos === 'embedded' ? [cluster.mesosMaster] : [], zookeeper: [], ...cluster };
 }
 
-export function writeDescription(cluster: LocalCluster): void {
-  const format = cluster.storage === undefined ? formats.stateFolder : withStorage(formats.stateFolder);
-  for (const folder of [cluster.runDir, cluster.stateDir]) {
+/** @param folders default: both copies, which makes the cluster count as up */
+export function writeDescription(cluster: LocalCluster, folders: readonly string[] = [cluster.runDir, cluster.stateDir]): void {
+  const version = formats.stateFolder;
+  const format = cluster.storage !== undefined ? withStorage(version) : cluster.ownShare === 'folder' ? withFolder(version) : version;
+  for (const folder of folders) {
     mkdirSync(folder, { recursive: true });
     writeDurably(join(folder, 'rig.json'), `${JSON.stringify({ ...cluster, format }, null, 1)}\n`, 0o644);
   }

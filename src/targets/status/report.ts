@@ -20,12 +20,22 @@ export interface StatusReport {
   readonly imageMade: Date | null;
   readonly versions?: Versions;
   readonly deployment?: DeploymentStatus;
-  /** The share of a local cluster. `folder` is `null` for GlusterFS. */
-  readonly share?: { readonly copies: number; readonly folder: string | null };
+  readonly share?: LocalShare;
   /** The entries of the setting `data`. */
   readonly data?: readonly string[];
   /** Problems of the host, which the daemon may not have noticed. */
   readonly problems: readonly Problem[];
+}
+
+/** The share of a local cluster. `folder` is `null` for GlusterFS. */
+interface LocalShare {
+  readonly copies: number;
+  readonly folder: string | null;
+}
+
+export function describeShare({ copies, folder }: LocalShare): string {
+  if (folder !== null) return `${folder} (one copy, not replicated)`;
+  return `replicated (GlusterFS, ${copies === 1 ? 'one copy' : `${copies} copies`} on this machine)`;
 }
 
 export interface Role {

@@ -150,13 +150,9 @@ export async function awaitOutcome(aftermath: Aftermath): Promise<Pick<MixResult
   };
 }
 
-/**
- * Creates the file workload, which tolerates no stale read. A local cluster is one host, which sees its own changes at once with every
- * `share-cache`.
- */
 function fileWorkload({ cluster, containers, random }: WorkloadContext): Workload {
   const clients = (): readonly ContainerClient[] => containers().map((container) => containerClient(cluster, container));
-  return new FileWorkload({ containers: clients, jupyter: jupyterClient(cluster), random, staleMs: 0 });
+  return new FileWorkload({ containers: clients, jupyter: jupyterClient(cluster), random, staleMs: cluster.staleMs ?? 0 });
 }
 
 /** Lists the containers again, or returns the previous list if that fails, as it does while no Mesos master responds. */

@@ -1,7 +1,7 @@
 /** The guarantees of docs/reference/security.md, on one local cluster. Select a topic with --test-name-pattern. */
 import { after, describe } from 'node:test';
 import { dataFolderAttacks } from '../rig/operations/data-folders.ts';
-import { removeCluster, topic } from '../rig/test-cluster.ts';
+import { removeCluster, replicated, topic } from '../rig/test-cluster.ts';
 import { containerAttacks } from './containers.ts';
 import { etcdAttacks } from './etcd.ts';
 import { limitTests } from './limits.ts';
@@ -13,7 +13,7 @@ describe('attacks', () => {
   const options = ['--standby', 'cold'];
   after(removeCluster);
 
-  topic('on the host', options, containerAttacks);
+  topic('on the host', [...options, ...replicated], containerAttacks);
   topic('from a data folder', options, dataFolderAttacks);
   topic('beyond the limits', options, limitTests);
   topic('on etcd', options, etcdAttacks);

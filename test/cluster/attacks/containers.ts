@@ -15,7 +15,7 @@ import { hierarchies } from '../../../src/targets/local/host/cgroups.ts';
 import { servicesFolder } from '../../../src/targets/local/description.ts';
 import { createDiskCheck } from '../../../src/targets/local/upkeep/disk-guard.ts';
 import { mesosGroup } from '../../../src/targets/local/control-plane/mesos.ts';
-import { createStorage } from '../../../src/targets/local/share/gluster/volume.ts';
+import { shareOf } from '../../../src/targets/local/share/share.ts';
 import { until } from '../../support/deadline.ts';
 import {
   asNobody,
@@ -37,6 +37,12 @@ const firstAgent = () => {
   return agent;
 };
 
+/** The folder, or the first brick, that stores the files. */
+function storedShare(): string {
+  const { folder, bricks } = shareOf(attackedCluster());
+  return folder ?? bricks[0] ?? assert.fail('the share is nowhere');
+}
+
 async function isReplaced(id: string): Promise<boolean> {
   const { whole, containers } = await status();
   return whole && !containers.some(({ containerId }) => containerId === id);
@@ -52,7 +58,7 @@ async function restartDaemon(config: string): Promise<void> {
 export function containerAttacks(): void {
   describe('from a container', () => {
     test('a setuid program and a device on the share make no user root', async () => {
-      const { share, brick } = agentFolders(attackedCluster(), firstAgent());
+      const { share } = agentFolders(attackedCluster(), firstAgent());
       const id = await leader();
       // A container's root can create a setuid file, and a GlusterFS client also a device. The program must run on the host too.
       assert.equal((await inside(id, 'touch /shared/become && chmod 4755 /shared/become', '0')).status, 0);
@@ -64,7 +70,7 @@ export function containerAttacks(): void {
         assert.doesNotMatch((await inside(id, '/shared/become')).out, /euid=0/);
         // Only root may enter the parent folders of the share and the bricks.
         assert.notEqual((await asNobody(`${share}/become`)).status, 0);
-        assert.notEqual((await asNobody(`${brick}/data/become`)).status, 0);
+        assert.notEqual((await asNobody(`${storedShare()}/become`)).status, 0);
         // If the share is reachable by another path, its mount options still protect it.
         await asRoot(`chmod 755 ${other} && mount --bind ${share} ${other}`);
         const tryBoth = `${other}/become; head -c 1 ${other}/memory | wc -c`;
@@ -93,7 +99,7 @@ export function containerAttacks(): void {
       try {
         await put(victim);
         // Only the storage step of `up`: the rest would wait for a healthy cluster, which this link prevents.
-        await createStorage(attackedCluster(), servicesFolder(attackedCluster()));
+        await shareOf(attackedCluster()).start(servicesFolder(attackedCluster()));
         assert.deepEqual([statSync(victim).uid, statSync(victim).mode & 0o777], [0, 0o700]);
         await back();
         await put('/etc/regent');
@@ -189,8 +195,9 @@ print(len(made))`;
       assert.ok(Number.parseInt(quota ?? '', 10) > 0, String(quota));
     });
 
-    test("notebooks cannot use the reserve of the host's disk", async () => {
+    test("notebooks cannot use the reserve of the host's disk", async (t) => {
       const cluster = attackedCluster();
+      if (shareOf(cluster).folder !== null) return t.skip('the journey fills the disk of a folder');
       const gluster = (...args: readonly string[]): Promise<unknown> =>
         asRoot(`${agentFolders(cluster, firstAgent()).enterGluster} gluster --mode=script volume ${args.join(' ')}`);
       const { out } = await asRoot(`${agentFolders(cluster, firstAgent()).enterGluster} gluster volume get share storage.reserve`);
@@ -261,10 +268,10 @@ print(len(made))`;
     test('it reads no notebook, no log and no setting', async () => {
       const cluster = attackedCluster();
       await inside(await leader(), 'echo mine > /shared/notebooks/private.txt');
-      const { brick, share } = agentFolders(cluster, firstAgent());
+      const { share } = agentFolders(cluster, firstAgent());
       for (const path of [
         `${share}/notebooks/private.txt`,
-        `${brick}/data/notebooks/private.txt`,
+        `${storedShare()}/notebooks/private.txt`,
         `${cluster.runDir}/rig.json`,
         `${cluster.logDir}/daemon/current`,
       ]) {

@@ -30,6 +30,9 @@ const answered = ({ out }: Result): readonly string[] =>
     .filter((line) => line !== '')
     .toSorted();
 
+/** A port of each agent that only Felix keeps closed. The Mesos containerizer needs the agent's own port open. */
+const guardedPort = (): number => (usesMesosContainerizer() ? 24_007 : 5_051);
+
 /** The listeners that give control of the host: GlusterFS' management and bricks, Mesos and the infra etcd. */
 async function controlPlane(): Promise<readonly string[]> {
   const cluster = attackedCluster();
@@ -37,11 +40,7 @@ async function controlPlane(): Promise<readonly string[]> {
   const found = (await controlListeners(cluster)).map(({ address, port }) => `${address}:${port}`);
   // An external master is not among the cluster's processes, and containers may reach its agents.
   if (usesMesosContainerizer()) found.push(new URL(cluster.mesosMaster).host);
-  for (const needed of [
-    `${cluster.hostAddress}:2379`,
-    `${cluster.hostAddress}:5050`,
-    ...(usesMesosContainerizer() ? [24_007] : [24_007, 5_051]).map((port) => `${own[1]}:${port}`),
-  ])
+  for (const needed of [`${cluster.hostAddress}:2379`, `${cluster.hostAddress}:5050`, `${own[1]}:${guardedPort()}`])
     assert.ok(found.includes(needed), `${needed} does not listen`);
   return found.toSorted();
 }
@@ -119,15 +118,15 @@ export function networkAttacks(): void {
       assert.equal(openAgents.length > 0, usesMesosContainerizer());
       for (const agent of openAgents)
         assert.equal((await inside(id, `/usr/bin/curl -s -m 30 -o /dev/null -w '%{http_code}' http://${agent}/flags`)).out, '401');
-      // Felix may restore its rules before the probe connects. That GlusterFS answers shows that they were missing.
+      // Felix may restore its rules before the probe connects. That an agent answers shows that they were missing.
       const probeWithoutFelix = async (): Promise<readonly string[] | null> => {
         // The real Felix uses iptables-nft.
         for (const { netns } of agents)
           await asRoot(`for table in calico filter; do nsenter --net=${netns} nft delete table ip $table && break; done`);
         const open = answered(await inside(id, probe(targets)));
-        return open.some((target) => target.endsWith(':24007')) ? open : null;
+        return open.some((target) => target.endsWith(`:${guardedPort()}`)) ? open : null;
       };
-      const withoutFelix = await until("without Felix' rules GlusterFS answers", probeWithoutFelix, 60_000, 500);
+      const withoutFelix = await until("without Felix' rules an agent answers", probeWithoutFelix, 60_000, 500);
       assert.deepEqual(
         withoutFelix.filter((target) => target.startsWith(`${hostAddress}:`)),
         [],

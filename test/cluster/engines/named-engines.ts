@@ -19,7 +19,7 @@ const running: ChildProcess[] = [];
 export async function startEngines(upOptions: readonly string[]): Promise<readonly string[]> {
   const calico = calicoFolder === undefined ? [] : ['--calico-bin', calicoFolder];
   // `rig up` makes the mounts, so the `up` that follows cannot choose others.
-  const mounts = upOptions.flatMap((flag, k) => (['--share-cache', '--notebook-dir'].includes(flag) ? upOptions.slice(k, k + 2) : []));
+  const mounts = upOptions.flatMap((flag, k) => (['--storage', '--notebook-dir'].includes(flag) ? upOptions.slice(k, k + 2) : []));
   return [...calico, ...(mesosFolder === undefined ? [] : await startMesos(mesosFolder, [...calico, ...mounts]))];
 }
 

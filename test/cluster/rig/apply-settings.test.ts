@@ -176,13 +176,12 @@ settingsUnderLoadTests();
 
 test('a restored cluster has the settings of its original', async () => {
   const original = await effectiveValues(regent, /^(stall-ms|notify)$/);
-  assert.partialDeepStrictEqual(original, { 'share-cache': 'buffered', 'egress-mode': 'routed' });
+  assert.partialDeepStrictEqual(original, { 'egress-mode': 'routed' });
   const repository = ['--repository', join(scratch, 'backups'), '--password-file', privateFile('password', 'horse')];
   await regent('backup', ...repository);
   await regent('down', '--purge');
   await regent('restore', ...repository);
   assert.deepEqual(await effectiveValues(regent, /^(stall-ms|notify)$/), original);
-  assert.ok(services().includes('share-host'), 'the caching client runs');
 });
 
 hostDatabaseTests();

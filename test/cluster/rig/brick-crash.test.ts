@@ -22,7 +22,7 @@ describe('cleaning a brick', { skip: process.getuid?.() === 0 ? false : 'needs r
   after(() => cleanup.disposeAsync());
 
   test('lets it heal, whatever happened to the incomplete entries meanwhile', async () => {
-    const [share, brick] = [`${volume.shares[0]}/crash`, `${volume.brick(0)}/crash`];
+    const [share, brick] = [`${volume.share}/crash`, `${volume.brick(0)}/crash`];
     const cases = Object.entries(creations).flatMap(([kind, create]) =>
       Object.entries(laterChanges).map(([fate, change]) => ({ folder: `${kind}-${fate}`, create, change })),
     );
@@ -40,7 +40,7 @@ describe('cleaning a brick', { skip: process.getuid?.() === 0 ? false : 'needs r
   test('keeps empty files, entries that are being created, and the targets of links', async () => {
     const [brick, outside] = [`${volume.brick(0)}/kept`, `${volume.brick(0)}-outside`];
     await volume.sh(`
-      mkdir ${outside}; cd ${volume.shares[0]}; mkdir -p kept/folder; touch kept/file ${outside}/file; ln -s ${outside} kept/link
+      mkdir ${outside}; cd ${volume.share}; mkdir -p kept/folder; touch kept/file ${outside}/file; ln -s ${outside} kept/link
       touch -h -d 2020-01-01 ${brick}/* ${outside}/file
       touch ${brick}/new`);
     const expected = [await contents(brick), await contents(outside)];

@@ -1,9 +1,9 @@
 // @tags parallel
-/** The contract of `share-cache: 1s`, and buffered writes, on a bare volume. Needs no cluster. */
+/** The contract of `share-cache: 1s` on a bare volume. Needs no cluster. */
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
-import { mountOptions, nameCachingMountOptions, staleLimitMs, type ShareCache } from '../../../src/provision/storage.ts';
+import { mountOptions, nameCachingMountOptions, staleLimitMs } from '../../../src/provision/storage.ts';
 import { ci, slow } from '../../support/tags.ts';
 import { countUnderLock, createHunt, everyChange } from './share-cache/hunt.ts';
 import { createVolume, type Volume } from './share-cache/volume.ts';
@@ -19,7 +19,7 @@ describe('a client on each server', { skip }, () => {
 
   before(async () => {
     // As on servers, the bricks check no permissions.
-    volume = await createVolume(cleanup, 'off', { 'features.acl': 'off' });
+    volume = await createVolume(cleanup, { 'features.acl': 'off' });
     one = await volume.mountAgain(nameCachingMountOptions);
     other = await volume.mountAgain(nameCachingMountOptions);
     lasting = await volume.mountAgain([...nameCachingMountOptions, '--entry-timeout=600']);
@@ -146,55 +146,3 @@ for k in range(10):
     assert.ok((await countUnderLock(volume, shares, 50)) < 100);
   });
 });
-
-for (const cache of ['1s', 'buffered'] as const)
-  describe(`a local cluster's one client, which holds writes back with ${cache}`, { skip }, () => declareWriteBehindTests(cache));
-
-function declareWriteBehindTests(cache: ShareCache): void {
-  const cleanup = new AsyncDisposableStack();
-  let volume: Volume;
-
-  before(async () => {
-    volume = await createVolume(cleanup, cache);
-    await volume.mount();
-  });
-  after(() => cleanup.disposeAsync());
-
-  test('shows each change to every agent at once, and loses no increment under a lock', async () => {
-    assert.deepEqual(await (await createHunt(volume, 'healthy', volume.shares))(everyChange), []);
-    assert.equal(await countUnderLock(volume, volume.shares, 20), 60);
-  });
-
-  test('has written to the bricks when close returns', async () => {
-    const sizes = [0, 1, 2].map((brick) => `${volume.brick(brick)}/closed`).join(' ');
-    const output = await volume.sh(`dd if=/dev/zero of=${volume.shares[0]}/closed bs=8k count=500 status=none; stat -c %s ${sizes}`);
-    assert.equal(output, '4096000\n'.repeat(3));
-  });
-
-  test('sends a single small write while the file stays open', async () => {
-    const program = `
-import os, sys, time
-os.write(os.open(sys.argv[1], os.O_WRONLY | os.O_CREAT), b"single")
-for _ in range(300):
-    if text := open(sys.argv[2]).read(): break
-    time.sleep(0.1)
-print(text)`;
-    assert.equal(await volume.run('python3', '-IBS', '-c', program, `${volume.shares[0]}/open`, `${volume.brick(0)}/open`), 'single\n');
-  });
-
-  test('reports a write that fails later, through close or fsync', async () => {
-    const program = `
-import os, signal, sys
-from glob import glob
-files = [os.open(f"{sys.argv[1]}/failing-{k}", os.O_WRONLY | os.O_CREAT) for k in range(2)]
-bricks = [int(open(path).read()) for path in glob("/run/gluster/vols/share/*-brick[12].pid")]
-for file in files: os.write(file, b"first"); os.fsync(file)
-for pid in bricks: os.kill(pid, signal.SIGSTOP)
-for file in files: os.write(file, b"held back")
-for pid in bricks: os.kill(pid, signal.SIGKILL)
-for file, finish in zip(files, (os.close, os.fsync)):
-    try: finish(file)
-    except OSError: print(finish.__name__)`;
-    assert.equal(await volume.run('python3', '-IBS', '-c', program, volume.shares[0] ?? ''), 'close\nfsync\n');
-  });
-}

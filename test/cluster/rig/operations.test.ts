@@ -16,16 +16,16 @@ import { monitoringOptions, monitoringTests } from './operations/monitoring.ts';
 import { notebookDirOptions, notebookDirTests } from './operations/notebook-dir.ts';
 import { statusBarTests } from './operations/status-bar.ts';
 import { switchoverTests } from './operations/switchover.ts';
-import { removeCluster, topic } from './test-cluster.ts';
+import { removeCluster, replicated, topic } from './test-cluster.ts';
 
 describe('operations', () => {
   const options = [...backupOptions(), ...monitoringOptions];
   const folderOptions = notebookDirOptions();
   after(removeCluster);
 
+  topic('monitoring', [...options, ...replicated], monitoringTests);
+  topic('status bar', [...options, ...replicated], statusBarTests);
   topic('model paths', options, modelPathTests);
-  topic('monitoring', options, monitoringTests);
-  topic('status bar', options, statusBarTests);
   topic('access', options, accessTests);
   topic('switchover', options, switchoverTests);
   topic('failsafe', options, failsafeTests);

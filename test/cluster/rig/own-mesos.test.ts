@@ -94,7 +94,7 @@ describe('local infrastructure for an external Mesos', () => {
       for (const mount of ['/run/mesos', '/run/calico', '/etc/hosts', '/etc/resolv.conf']) assert.match(out, new RegExp(` ${mount} `));
       assert.doesNotMatch(out, /^nameserver/m);
       assert.match(out, new RegExp(`^tmp .*/${agent.name}/mesos-tmp$`, 'm'));
-      assert.ok(out.includes(` ${agent.storageDir}/share fuse.glusterfs `), 'the share is not seen');
+      assert.ok(out.includes(` ${agent.storageDir}/share `), 'the share is not seen');
     }
     assert.ok(!existsSync('/run/mesos/seen'), "the agents use the host's folder");
   });

@@ -11,7 +11,7 @@ const skip = process.getuid?.() === 0 ? false : 'needs root';
 
 test('GlusterFS passes the share test, unless its clients cache names', { skip }, async (t) => {
   await using cleanup = new AsyncDisposableStack();
-  const volume = await createVolume(cleanup, 'off');
+  const volume = await createVolume(cleanup);
   const problemsWith = async (options: readonly string[]): Promise<readonly ShareProblem[]> => {
     const mounts = await inSequence([1, 2, 3], () => volume.mountAgain(options));
     const startMs = performance.now();

@@ -149,7 +149,7 @@ test('the cluster moves to GlusterFS by backup and restore, but not in place', s
   await regent('backup', ...repository);
   await regent('down', '--purge');
   assert.match((await tryRegent('restore', ...repository)).stderr, /already has data.*--unset storage/s);
-  await regent('restore', ...repository, '--unset', 'storage');
+  await regent('restore', ...repository, '--storage', 'replicated');
   await assertDataKept();
   assert.deepEqual(JSON.parse(await regent('status', '--json')).share, { copies: 3, folder: null });
 });

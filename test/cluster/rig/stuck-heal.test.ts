@@ -37,7 +37,7 @@ describe('unblocking the heal', { skip: process.getuid?.() === 0 ? false : 'need
 
   for (const missing of [0, 2])
     test(`brick ${missing} gets the links that were unpacked or re-owned without it`, async () => {
-      const share = `${volume.shares[0]}/links${missing}`;
+      const share = `${volume.share}/links${missing}`;
       await volume.sh(`mkdir ${share}; cd ${share}; ln -s a earlier`);
       await volume.killBrick(missing);
       await volume.sh(`
@@ -54,7 +54,7 @@ describe('unblocking the heal', { skip: process.getuid?.() === 0 ? false : 'need
 
   for (const source of [0, 1])
     test(`links heal although only brick ${source} has all changes of their folder`, ci, async () => {
-      const share = `${volume.shares[0]}/only${source}`;
+      const share = `${volume.share}/only${source}`;
       await volume.sh(`mkdir ${share}`);
       for (const missing of [0, 1, 2].filter((brick) => brick !== source)) {
         await volume.killBrick(missing);
@@ -69,7 +69,7 @@ describe('unblocking the heal', { skip: process.getuid?.() === 0 ? false : 'need
 
   test('a brick that took a folder for a link accepts entries in it again', async () => {
     const limit = await inodeLimit();
-    const [share, brick] = [`${volume.shares[0]}/mistaken`, `${volume.brick(1)}/mistaken`];
+    const [share, brick] = [`${volume.share}/mistaken`, `${volume.brick(1)}/mistaken`];
     await unblock();
     await volume.sh(`install -d -o 1000 -m 700 ${share}`);
     await volume.killBrick(1);
@@ -101,7 +101,7 @@ describe('unblocking the heal', { skip: process.getuid?.() === 0 ? false : 'need
   });
 
   test('both bricks keep their record of a link that only changed its owner', async () => {
-    const share = `${volume.shares[0]}/owned`;
+    const share = `${volume.share}/owned`;
     await volume.sh(`mkdir ${share}; ln -s a ${share}/link`);
     await volume.killBrick(0);
     await volume.sh(`chown -h 1000 ${share}/link`);
@@ -114,7 +114,7 @@ describe('unblocking the heal', { skip: process.getuid?.() === 0 ? false : 'need
 
   test('an untested version of GlusterFS is refused, and its records stay', async () => {
     await volume.killBrick(0);
-    await volume.sh(`cd ${volume.shares[0]}; ln -s a untested; touch -h untested`);
+    await volume.sh(`cd ${volume.share}; ln -s a untested; touch -h untested`);
     const records = (): Promise<string> => volume.sh(`getfattr -hd -m trusted.afr ${volume.brick(1)}/untested`);
     const expected = await records();
     const bin = '/var/lib/glusterd';

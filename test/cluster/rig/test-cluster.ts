@@ -19,6 +19,8 @@ export const main = join(import.meta.dirname, '../../../src/cli/main.ts');
 export const scratch = mkdtempSync(join(tmpdir(), 'regent-test-'));
 /** The gateway's `ADDRESS:PORT`. */
 export const listen = `127.0.0.1:${await freePort()}`;
+/** The options of `up` for tests of GlusterFS. */
+export const replicated = ['--storage', 'replicated'];
 /** The options of the last start; `null` before the first. */
 let currentOptions: readonly string[] | null = null;
 /** Runs before each start with the options of `up`, and returns further ones. */
@@ -63,7 +65,8 @@ export async function startCluster(options: readonly string[]): Promise<void> {
 async function useCluster(options: readonly string[]): Promise<void> {
   if (currentOptions !== null) {
     const isDown = readDescription(name) === null;
-    if (isDown || (await healthy().catch(() => null)) === null) await regent('down', '--purge', '--force');
+    const isOtherStorage = currentOptions.includes('replicated') !== options.includes('replicated');
+    if (isDown || isOtherStorage || (await healthy().catch(() => null)) === null) await regent('down', '--purge', '--force');
     else if (isDeepStrictEqual(currentOptions, options)) return;
     else await regent('down');
   }

@@ -26,7 +26,7 @@ import { digestOf } from '../../../src/protocols/sealed-json.ts';
 import { recordedFolders, type DataFolder } from '../../../src/provision/data-folders/folder.ts';
 import { formatOf, parseDescriptionFile, type NotebookDir } from '../../../src/targets/local/description.ts';
 import { readSavedSettings } from '../../../src/targets/local/settings/saved-settings.ts';
-import { shareCacheOf } from '../../../src/targets/local/settings/settings.ts';
+import { needsShareMigration } from '../../../src/targets/local/share/migration.ts';
 import { requireFiles } from '../../../src/targets/local/share/choose-folder.ts';
 import { shareOf } from '../../../src/targets/local/share/share.ts';
 import { until } from '../../support/deadline.ts';
@@ -79,9 +79,9 @@ for (const release of releases) {
   describe(`the infra etcd of ${release.version}`, { skip: noEtcd }, () => infraEtcdTests(release));
 }
 
-test('the state directory of 0.6.0 gives its cache, its egress, its destinations and its data folders', () => {
+test('the state directory of 0.6.0 is due to move to a folder, and gives its egress, its destinations and its data folders', () => {
   const { cluster, settings, folders } = openStateDirectory('0.6.0');
-  assert.deepEqual([shareCacheOf(cluster), cluster?.egressMode], ['buffered', 'routed']);
+  assert.deepEqual([cluster && needsShareMigration(cluster), cluster?.egressMode], [true, 'routed']);
   assert.partialDeepStrictEqual(settings, { egress: ['host.regent.internal:5432'], notify: '/srv/team/notify.yaml' });
   const at = (given: string, id: number) => ({ given, path: given, mountPoint: '/', submounts: [], uid: id, gid: id });
   assert.deepEqual(folders, [

@@ -6,7 +6,7 @@ import { until } from '../../support/deadline.ts';
 
 await using cleanup = new AsyncDisposableStack();
 // The heal guard connects without the password that a local client gets from glusterd.
-const volume = await createVolume(cleanup, 'on', { 'auth.allow': '10.*' });
+const volume = await createVolume(cleanup, { 'auth.allow': '10.*' });
 await volume.mount();
 // Like a server's client, this one has strict locks on all bricks.
 const share = await volume.mountAgain([]);

@@ -8,7 +8,7 @@ import { after, test } from 'node:test';
 import { parse } from 'yaml';
 import { gatherSettings } from '../../../src/config/sources.ts';
 import { labUrl } from '../../../src/daemon/lab-url.ts';
-import { clusterPrograms, glusterPrograms } from '../../../src/provision/needs/cluster-host.ts';
+import { clusterPrograms } from '../../../src/provision/needs/cluster-host.ts';
 import { installationRoot } from '../../../src/util/installation.ts';
 
 /** Contents by path; `null` omits a file. */
@@ -107,7 +107,7 @@ test("the image has a local cluster's Debian packages, and the files of an npm i
   const arrayOf = (name: string): readonly string[] =>
     new RegExp(`^${name}=\\(([^)]+)\\)`, 'm').exec(read('regent'))?.[1]?.match(/\S+/g) ?? assert.fail(`the launcher has no ${name}`);
   const installed = /apt-get install([^&]+)/.exec(read('Dockerfile'))?.[1]?.split(/\s+/) ?? [];
-  for (const name of [...Object.values({ ...clusterPrograms, ...glusterPrograms }), 'docker-cli', 'mmdebstrap'])
+  for (const name of [...Object.values(clusterPrograms), 'docker-cli', 'mmdebstrap'])
     assert.ok(installed.includes(name), `the Dockerfile lacks ${name}`);
   for (const entry of arrayOf('package_entries'))
     assert.ok(read('.dockerignore').includes(`\n!${entry}\n`), `.dockerignore omits ${entry}`);

@@ -1,7 +1,18 @@
 import { formatAddress, isWithin, parseNetwork } from '../../../util/ipv4.ts';
 import { httpUrls, mesosMasters } from '../network-values.ts';
-import { setting, topic } from '../spec.ts';
+import { setting, topic, type ValueKind } from '../spec.ts';
 import { anyText, listOf, matching, offAliases, mebibytes, oneOf, onOff, path, withAliases } from '../values.ts';
+
+/** The value of `storage` that runs the servers' engine on a local cluster. A folder of that name is `./replicated`. */
+export const replicated = 'replicated';
+
+const storage: ValueKind<string> = {
+  ...matching(/^(replicated$|\/|\.\.?\/)/),
+  placeholder: 'PATH',
+  allowed: 'replicated, or a path that starts with /, ./ or ../',
+  // An absolute path may be one of other hosts, so it stays as it was typed.
+  mapPaths: (text, map) => (/^\.\.?\//.test(text) ? map(text) : text),
+};
 
 /** See "Roles" in the Apache Mesos documentation; `*` is the default role. */
 const roles = listOf(
@@ -92,15 +103,15 @@ export const infrastructureSettings = topic('Mesos, Calico and storage:', [
     commands: ['run', 'gateway'],
   }),
   setting('keyFile', path(), { help: "the key that the cluster's secrets are encrypted with (mode 0600)", commands: ['run', 'gateway'] }),
-  setting('storage', matching(/^\//), {
-    placeholder: 'PATH',
-    help: "a folder that holds the share as `share`, instead of GlusterFS; with `run`, an agent's attribute `storage` overrides it",
-    allowed: 'an absolute path',
+  setting('storage', storage, {
+    help:
+      "a folder that holds the share as `share`, or with `up` also `replicated` for the servers' engine (default: a folder in a local " +
+      "cluster's state, GlusterFS on servers); with `run`, an agent's attribute `storage` overrides it",
     commands: ['up', 'run', 'rig'],
     effect: ['start'],
   }),
-  setting('shareCache', withAliases(oneOf('buffered', 'on', 'off', '1s'), { ...offAliases, true: 'on', yes: 'on' }), {
-    help: 'how the share is cached (default: buffered for a new local cluster, 1s for a new deployment, otherwise unchanged)',
+  setting('shareCache', withAliases(oneOf('off', '1s'), offAliases), {
+    help: 'how GlusterFS caches file names (default: 1s for a new deployment, off for a new local cluster, otherwise unchanged)',
     commands: ['up', 'rig'],
     effect: ['start'],
   }),

@@ -1,8 +1,7 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { UsageError } from '../../../domain/errors.ts';
-import { clusterPaths, readDescription, readFormerDescription } from '../description.ts';
-import { resolveShareService } from '../share/gluster/clients.ts';
+import { clusterPaths } from '../description.ts';
 import { readClusterFiles } from './cluster-files.ts';
 import { requireRoot } from '../../../util/require-root.ts';
 import { runInteractively } from '../../../util/interactive.ts';
@@ -17,12 +16,7 @@ export async function printLocalLogs(cluster: string, part: string | undefined, 
   requireRoot();
   // Logs outlive `down`. If there are none, `readClusterFiles` reports the missing cluster.
   const logDir = existsSync(clusterPaths(cluster).log) ? clusterPaths(cluster).log : readClusterFiles(cluster).cluster.logDir;
-  return printLogsIn(logDir, part?.startsWith('share-') === true ? shareServiceOf(cluster, part) : part, range, output);
-}
-
-function shareServiceOf(name: string, part: string): string {
-  const cluster = readDescription(name) ?? readFormerDescription(name);
-  return cluster?.shareCache === true ? resolveShareService(cluster, part) : part;
+  return printLogsIn(logDir, part, range, output);
 }
 
 export async function printLogsIn(

@@ -1,5 +1,5 @@
 /** The settings of a local cluster, for `config`. */
-import { withoutIdleStorage, type SettingValues } from '../../../domain/settings/effective.ts';
+import type { SettingValues } from '../../../domain/settings/effective.ts';
 import type { ConfiguredSettings } from '../../../domain/settings/origins.ts';
 import type { LocalCluster } from '../description.ts';
 import { savedSpecs, type SavedSettings } from '../settings/saved-settings.ts';
@@ -13,8 +13,8 @@ export function localSettings(
 ): ConfiguredSettings {
   return {
     applies: (spec) => savedSpecs.includes(spec),
-    given: withoutIdleStorage(settings, cluster),
+    given: settings,
     defaults: defaults ?? { 'share-cache': shareCacheOf(cluster), 'egress-mode': cluster.egressMode ?? 'proxy' },
-    running: withoutIdleStorage(config ?? { ...addresses, pool: cluster.pool, image: cluster.image }, cluster),
+    running: config ?? { ...addresses, pool: cluster.pool, image: cluster.image },
   };
 }

@@ -1,12 +1,14 @@
 import type { Verification } from '../../../api/routes/diagnostics.ts';
 import { runVerification } from '../../../verify/verification.ts';
 import { withChaosCluster } from '../chaos/cluster.ts';
+import { describeShare } from '../../status/report.ts';
+import { shareOf } from '../share/share.ts';
 import { storageWarnings } from '../share/storage-health.ts';
 import { readClusterFiles } from './cluster-files.ts';
 
 /** Probes every condition from this process, independently of the daemon. */
-export function verifyLocal(name: string): Promise<Verification> {
-  return withChaosCluster(name, async (cluster) =>
-    runVerification(cluster, { isOverSsh: false, warnings: storageWarnings(readClusterFiles(name).cluster) }),
-  );
+export async function verifyLocal(name: string): Promise<Verification> {
+  const { cluster } = readClusterFiles(name);
+  const result = await withChaosCluster(name, (view) => runVerification(view, { isOverSsh: false, warnings: storageWarnings(cluster) }));
+  return { ...result, storage: describeShare(shareOf(cluster)) };
 }

@@ -1,13 +1,15 @@
 /** Whether `up` can start with these settings, and with the ones that the cluster has saved. */
 import { existsSync } from 'node:fs';
 import { readSettings, requireSafeAddresses, type Settings } from '../../../domain/settings.ts';
+import { replicated } from '../../../domain/settings/topics/infrastructure.ts';
 import { clusterPids } from '../host/cgroups.ts';
 import { bridgePortChecks, hostChecks, isRoot, needsRoot } from '../lifecycle/host-checks.ts';
 import { readDescription } from '../description.ts';
 import { chooseNotebookDir } from '../notebook-dir/choose.ts';
 import { limitationsOf, nestedMountWarnings, notebookDirWarnings } from '../notebook-dir/mount.ts';
 import { checkPool, masterPorts } from '../settings/settings.ts';
-import { chooseStorage, sharePath } from '../share/choose-folder.ts';
+import { sharePath } from '../share/choice.ts';
+import { chooseStorage } from '../share/choose-folder.ts';
 import { configPath } from '../access/cluster-files.ts';
 import type { Output } from '../../../util/output.ts';
 import { planStart } from '../lifecycle/start-plan.ts';
@@ -78,7 +80,7 @@ function localClusterChecks(given: Settings, options: Options, output: Output): 
     sso: () => checkSso(settings, url),
     'notebook-dir': () => checkFolder(settings, isFolderNamed),
     storage: async () => {
-      if (settings.storage !== undefined && !isRoot) return needsRoot;
+      if (settings.storage !== undefined && settings.storage !== replicated && !isRoot) return needsRoot;
       const storage = await chooseStorage(settings, options);
       return storage === undefined ? null : ok(`one copy of the files, in "${sharePath(storage)}"`);
     },

@@ -7,6 +7,7 @@ import { existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { MachineError } from '../../../domain/errors.ts';
 import type { Settings } from '../../../domain/settings.ts';
+import { replicated } from '../../../domain/settings/topics/infrastructure.ts';
 import { command, tryCommand } from '../../../util/process.ts';
 import { agentFolders, createAgentFolders } from '../agents/agent-mounts.ts';
 import { isBridgeOpen } from '../network/bridge-probe.ts';
@@ -52,7 +53,7 @@ export class TrialCluster {
       calicoBinDir: '',
       imageTag: '',
       // A trial never writes to the user's folder.
-      storage: storage === undefined ? undefined : { given: state, path: state, mountPoint: '/' },
+      isReplicated: storage === replicated,
     };
     const onClusterDisk = join(clusterPaths(name).state, '.doctor');
     const remove = async (): Promise<void> => {

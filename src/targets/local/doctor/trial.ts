@@ -2,7 +2,8 @@
 import { readFileSync } from 'node:fs';
 import type { Settings } from '../../../domain/settings.ts';
 import { missingPrograms } from '../../../provision/checks/host.ts';
-import { programPackages, sharePrograms } from '../../../provision/needs/cluster-host.ts';
+import { sharePrograms } from '../share/choice.ts';
+import { programPackages } from '../../../provision/needs/cluster-host.ts';
 import { isRoot, needsRoot } from '../lifecycle/host-checks.ts';
 import { TrialCluster, type DockerFeatures } from './trial-cluster.ts';
 import { error, failure, ok, runChecks, skipped, warning, type Finding, type Result } from '../../../provision/checks/result.ts';

@@ -7,7 +7,6 @@ import { inspectAddress } from '../access/urls.ts';
 import { infraEtcdOf } from '../control-plane/infra-etcd.ts';
 import { mesosCredentials } from '../control-plane/mesos-credentials.ts';
 import type { LocalCluster } from '../description.ts';
-import { shareCacheOf } from '../settings/settings.ts';
 import { shareOf } from '../share/share.ts';
 import { hasOwnCertificate, certificateFor } from './certificate.ts';
 
@@ -49,8 +48,7 @@ export async function daemonSettingsOf(
     socket: socketPath(name),
     inspect: await inspectAddress(settings.inspect, formerInspect),
     calicoBinDir: cluster.calicoBinDir,
-    // An earlier release refuses to take over a cluster with a setting that it does not know. It must do so only if the cache is on.
-    shareCache: cluster.shareCache === true ? shareCacheOf(cluster) : undefined,
+    shareCache: cluster.hasNameCache === true ? '1s' : undefined,
     egressMode: cluster.egressMode,
     notebookDir: cluster.notebookDir?.given,
     ...(settings.logins !== true && withoutLogins),

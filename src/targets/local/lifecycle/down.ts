@@ -30,7 +30,7 @@ export interface Removal {
 }
 
 /**
- * Removes a local cluster. Unless `purge` is set, it keeps the bricks, images, infra etcd, snapshots, settings and logs. The caller must
+ * Removes a local cluster. Unless `purge` is set, it keeps the share, images, infra etcd, snapshots, settings and logs. The caller must
  * hold the cluster's lock.
  *
  * @throws {RegentError} `REGENT_LEFTOVERS` if something could not be removed. The journal is then kept, so that the next `down` can retry
@@ -68,7 +68,7 @@ export async function removeClusterLocked(
     await journal.undo(purge, paths.log);
     await sweep(name);
     if (purge) {
-      await removeImages(paths.state);
+      await removeLargeFolders(paths.state);
       rmSync(versions.link(name), { force: true });
       await versions.collect(name);
     }
@@ -85,7 +85,7 @@ export async function removeClusterLocked(
       await restoreMachine();
     });
   });
-  const kept = ['agents', 'docker', 'infra-etcd', 'infra-etcd-logins', 'key', 'mesos-master', savedSettingsFile, 'snapshots']
+  const kept = ['agents', 'docker', 'infra-etcd', 'infra-etcd-logins', 'key', 'mesos-master', savedSettingsFile, 'snapshots', 'storage']
     .map((entry) => join(paths.state, entry))
     .concat(paths.log)
     .filter((path) => existsSync(path));
@@ -123,13 +123,13 @@ async function sweep(name: string): Promise<void> {
 }
 
 /**
- * Deletes the cluster's unpacked images. Runs outside the host-wide lock: deleting tens of thousands of files can take a minute, which
+ * Deletes the cluster's share and unpacked images. Runs outside the host-wide lock: deleting tens of thousands of files can take a minute, which
  * would block other clusters.
  */
-async function removeImages(state: string): Promise<void> {
+async function removeLargeFolders(state: string): Promise<void> {
   const agents = join(state, 'agents');
   const unpacked = existsSync(agents) ? readdirSync(agents).map((agent) => join(agents, agent, 'mesos-images')) : [];
-  await Promise.all([join(state, 'docker'), join(state, 'containerd'), ...unpacked].map(removeLargeFolder));
+  await Promise.all([...['storage', 'docker', 'containerd'].map((entry) => join(state, entry)), ...unpacked].map(removeLargeFolder));
 }
 
 /** Deletes Mesos' state about former agents and tasks. An external master keeps running, so its folder is kept. */

@@ -7,7 +7,8 @@ import { defaultMemoryMib, type Settings } from '../../../domain/settings.ts';
 import { checkDisk, checkPrograms, missingPrograms } from '../../../provision/checks/host.ts';
 import { error, ok, skipped, warning, type Checks, type Result } from '../../../provision/checks/result.ts';
 import { cacheDirectory, nodeImage } from '../../../provision/image/image.ts';
-import { clusterPrograms, diskMib, isPodman, programPackages, sharePrograms } from '../../../provision/needs/cluster-host.ts';
+import { clusterPrograms, diskMib, isPodman, programPackages, requirePrograms } from '../../../provision/needs/cluster-host.ts';
+import { sharePrograms } from '../share/choice.ts';
 import { existingParent } from '../../../util/files.ts';
 import { listenError } from '../../../util/ports.ts';
 import { tryCommand } from '../../../util/process.ts';
@@ -56,7 +57,7 @@ export function hostChecks({ name, nodes, mem, masters, storage }: Settings): Ch
     programs: () =>
       checkPrograms({
         ...clusterPrograms,
-        ...sharePrograms({ storage }),
+        ...sharePrograms({ name, storage }),
         mmdebstrap: 'mmdebstrap',
         ...(masters > 1 && { java: 'default-jre-headless' }),
       }),
@@ -74,12 +75,11 @@ export function hostChecks({ name, nodes, mem, masters, storage }: Settings): Ch
 }
 
 /** Checks for root, disk space, forwarding and the required programs. It must be quick, because every `up` runs it. */
-export async function checkMachine(settings: { readonly name: string; readonly storage?: unknown }): Promise<void> {
+export async function checkMachine({ name }: { readonly name: string }): Promise<void> {
   if (!isRoot) throw new MachineError('permission denied: a local cluster needs root', { next: 'Run the command with sudo.' });
-  checkDisk(clusterPaths(settings.name).state, 1024);
+  checkDisk(clusterPaths(name).state, 1024);
   checkForwarding();
-  const missing = missingPrograms(Object.keys({ ...programPackages, ...sharePrograms(settings) }));
-  if (missing.length > 0) throw new MachineError(`missing programs: ${missing.join(', ')}`, { next: '`./regent up` installs them.' });
+  requirePrograms(programPackages);
 }
 
 /** Checks the kernel before a cluster is created, and loads the file system modules. Call `checkMachine` first. */
@@ -146,7 +146,7 @@ async function checkFileSystem(type: 'overlay' | 'fuse', { dryRun }: { readonly 
     if (!hasFileSystem(type)) throw new MachineError(`the kernel lacks the ${type} file system`, { next: kernelAdvice(type) });
   }
   if (type === 'fuse' && !existsSync('/dev/fuse'))
-    throw new MachineError('/dev/fuse is missing, so the shared storage cannot be mounted', {
+    throw new MachineError('/dev/fuse is missing, so data folders and replicated storage cannot be mounted', {
       next: 'Run: mknod -m 666 /dev/fuse c 10 229',
     });
   return ok('available');

@@ -4,7 +4,8 @@ import { isEtcdInstalled } from '../../../provision/image/etcd-layer.ts';
 import { cacheDirectory, nodeImage, packagesOf, type NotebookPackages } from '../../../provision/image/image.ts';
 import { backupPrograms, type Needs, type Programs } from '../../../provision/needs/needs.ts';
 import { zooKeeperJars } from '../../../provision/zookeeper.ts';
-import { clusterPrograms, sharePrograms } from '../../../provision/needs/cluster-host.ts';
+import { clusterPrograms } from '../../../provision/needs/cluster-host.ts';
+import { sharePrograms } from '../share/choice.ts';
 import type { ImagePlan } from './start-settings.ts';
 
 export const dataPrograms: Programs = { bindfs: 'bindfs' };

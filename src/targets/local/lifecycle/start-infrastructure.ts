@@ -12,6 +12,7 @@ import { planStart, savePlan } from './start-plan.ts';
 import type { Options } from '../../../config/options.ts';
 import { provideNeeds } from '../../../provision/needs/needs.ts';
 import { checkHostFor } from '../../../provision/needs/cluster-host.ts';
+import { moveShareIfDue } from './move-share.ts';
 import { needsToStart } from './needs.ts';
 
 export interface Infrastructure {
@@ -34,6 +35,7 @@ export async function startInfrastructure(options: Options, output: Output): Pro
   const phases = phasesOf(output);
   if (!output.quiet && !output.json) output.err(`regent: rig ${given.name}\n`);
   const wanted = { ...(await localSettings(plan, phases, warn)), notebookDir, storage, mesos: 'external' as const };
+  await moveShareIfDue(wanted, phases, warn);
   const cluster = await provisionCluster(wanted, phases, warn);
   savePlan(plan);
   const master = masterOf(cluster, given);

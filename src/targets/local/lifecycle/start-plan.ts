@@ -21,6 +21,7 @@ import { refuseNamedFiles } from '../../host-folders/named-files.ts';
 import { refuseNeighbourPorts } from '../network/neighbour-ports.ts';
 import { restoreRecordPath } from '../restore/record.ts';
 import { shareCacheOf } from '../settings/settings.ts';
+import { usesGluster } from '../share/choice.ts';
 import { mergeKeepingStorage } from '../share/setting.ts';
 import { asOption, howToChange, type MergedSettings } from '../settings/merge-settings.ts';
 import type { Output } from '../../../util/output.ts';
@@ -66,8 +67,6 @@ export function planStart(options: Readonly<Record<string, unknown>>, output: Ou
   // A saved entry must not keep the cluster from starting. The daemon leaves its port closed.
   if (!('egress' in merged.inherited)) refuseNeighbourPorts(name, merged.settings.egress);
   const warn = (message: string): void => output.err(`regent: ${message}\n`);
-  if ('storage' in merged.explicit && merged.settings.storage === undefined)
-    warn('warning: the setting storage is ignored, because an earlier release created this cluster on GlusterFS');
   const runningImage = config?.['image'] ?? null;
   const previousRequirements = saved.imageInputs['requirements'];
 
@@ -131,8 +130,9 @@ function readSaved(name: string, cluster: LocalCluster | null, isReset: boolean)
 
 export function valuesInEffect(cluster: LocalCluster | null, config: SettingValues | null): SettingSource['values'] {
   if (cluster === null) return {};
-  // The two files are compared by content, in `refuseOtherImage`.
-  const flags = config === null ? [] : savedSpecs.map(({ flag }) => flag).filter((flag) => flag !== 'image' && flag !== 'requirements');
+  // The two files are compared by content, in `refuseOtherImage`. A folder has no cache, and so satisfies any `share-cache`.
+  const apart = ['image', 'requirements', 'share-cache'];
+  const flags = config === null ? [] : savedSpecs.map(({ flag }) => flag).filter((flag) => !apart.includes(flag));
   return {
     ...Object.fromEntries(flags.map((flag) => [flag, config?.[flag]])),
     ...(cluster.mesos === 'embedded' && { mesos: undefined }),
@@ -140,7 +140,7 @@ export function valuesInEffect(cluster: LocalCluster | null, config: SettingValu
     pool: cluster.pool,
     'calico-bin': cluster.calicoBinDir,
     'notebook-dir': cluster.notebookDir?.given,
-    'share-cache': shareCacheOf(cluster),
+    ...(usesGluster(cluster) && { 'share-cache': shareCacheOf(cluster) }),
     'egress-mode': cluster.egressMode ?? 'proxy',
   };
 }

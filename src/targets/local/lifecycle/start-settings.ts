@@ -3,6 +3,7 @@ import { cpus, totalmem } from 'node:os';
 import { basename, join } from 'node:path';
 import { listedNetworks } from '../../../adapters/egress/listed-networks.ts';
 import { defaultMemoryMib, type Settings } from '../../../domain/settings.ts';
+import { replicated } from '../../../domain/settings/topics/infrastructure.ts';
 import { embeddedCalico, isEmbeddedCalico } from '../../../provision/calico.ts';
 import { cacheDirectory, nodeImage, packagesOf, type NodeImage, type NotebookPackages } from '../../../provision/image/image.ts';
 import { isCalicoFolder, provideCalicoFolder } from '../../../provision/engines/calico-folder.ts';
@@ -55,6 +56,7 @@ export async function localSettings(plan: ImagePlan, phase: Phase, warn: (messag
     isVersioned: true,
     mesos: settings.mesos === undefined ? 'embedded' : 'external',
     masters: settings.masters,
+    isReplicated: settings.storage === replicated,
     shareCache: settings.shareCache,
     egressMode: settings.egressMode,
     standbys: settings.standbys,

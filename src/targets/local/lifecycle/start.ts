@@ -24,6 +24,7 @@ import { notebookDirToStart } from '../notebook-dir/start.ts';
 import { concludeRestore } from '../restore/start-checks.ts';
 import type { LocalSettings } from '../settings/settings.ts';
 import { storageToStart } from '../share/choose-folder.ts';
+import { describeLeftBricks } from '../share/migration.ts';
 import { storageProblems } from '../share/storage-health.ts';
 import { restartMarker } from '../upgrade/record.ts';
 import { versions } from '../versions/store.ts';
@@ -34,6 +35,7 @@ import { addClusterServices } from './cluster-services.ts';
 import { daemonSettingsOf } from './daemon-settings.ts';
 import { checkMachine } from './host-checks.ts';
 import { joinMesos } from './join-mesos.ts';
+import { moveShareIfDue } from './move-share.ts';
 import { needsToStart } from './needs.ts';
 import { planStart, savePlan, type StartPlan } from './start-plan.ts';
 import { localSettings } from './start-settings.ts';
@@ -90,8 +92,9 @@ export async function startCluster(
   const settings = await choosePorts(plan);
 
   if (!output.quiet && !output.json) output.err(`regent: cluster ${name}\n`);
-  const readStallMs = beginMeasuringStalls(settings);
   const wanted = await prepareImage(start, folders);
+  await moveShareIfDue(wanted, start.phase, start.warn);
+  const readStallMs = beginMeasuringStalls(settings);
   const cluster = await provision(start, wanted);
   await beforeDaemon?.(cluster);
   await showDataFolders(cluster, folders.dataFolders);
@@ -182,5 +185,7 @@ async function readTokenUnlessLogins(cluster: LocalCluster, { logins }: Settings
 }
 
 async function reportProblems({ warn }: Start, cluster: LocalCluster, status: ClusterStatus): Promise<void> {
+  const leftBricks = describeLeftBricks(cluster);
+  if (leftBricks !== null) warn(leftBricks);
   for (const problem of [...(await storageProblems(cluster)), ...status.waitingFor]) warn(`warning: ${problem}`);
 }

@@ -19,7 +19,7 @@ import { requestInfraEtcdCheck } from '../control-plane/infra-etcd-snapshot.ts';
 import { upkeepLockWaitMs, withLock } from '../../../util/lock.ts';
 import { blockReplication, containerPids, unblockReplication } from '../final-snapshot/replication-block.ts';
 import { isRunning } from '../host/services.ts';
-import { shareOf } from '../share/share.ts';
+import { sharePath } from '../share/choice.ts';
 import { keyPath, readConfig } from '../access/cluster-files.ts';
 import { takeFinalSnapshot } from '../final-snapshot/final-snapshot.ts';
 import { openMembers } from '../final-snapshot/members.ts';
@@ -118,7 +118,7 @@ export async function stopOnRequest(name: string, { purge, force, confirmPurge }
   requireKnownState(name);
   const cluster = readFormerDescription(name);
   const folder = cluster?.notebookDir?.path;
-  const share = cluster && shareOf(cluster).folder;
+  const share = cluster?.storage === undefined ? null : sharePath(cluster.storage);
   const dataFolders = recordedFolders(clusterPaths(name));
   if (purge && existsSync(clusterPaths(name).state)) await confirmPurge(name, [share ?? [], folder ?? []].flat());
   exitOnInterrupt(output.err, `Run ${hint(purge ? 'down --purge' : 'down', name)} to finish.`);

@@ -89,7 +89,7 @@ interface Provisioning {
 }
 
 /** Allocates the cluster, creates its network and folders, and starts runit. */
-async function createAgents({ settings, nothingRan, warn }: Provisioning): Promise<LocalCluster> {
+export async function createAgents({ settings, nothingRan, warn }: Provisioning): Promise<LocalCluster> {
   const imagePath = settings.isVersioned === true ? savedArchivePath(settings.name, settings.imageTag) : settings.imagePath;
   await prepare(settings);
   await unblockReplication(settings.name);

@@ -123,7 +123,7 @@ async function writeStateFolder(job: RestoreJob, options: Options, output: Outpu
   // Rejects invalid options while nothing is written yet.
   const begun = readFormerDescription(name);
   const merged = mergeKeepingStorage(sources, options, { saved: settings, defaults, running: {} }, begun);
-  const storage = await storageToRestore(merged.settings, options, job.backup.id);
+  await storageToRestore(merged.settings, options, job.backup.id);
   const folder = await checkNotebookDir(merged);
   if (folder !== undefined) requireEmptyFolder(folder.path, readRestoreRecord(name)?.backupId);
   files.set(keyPath(name), Buffer.from(manifest.keyFile, 'base64'));
@@ -135,7 +135,7 @@ async function writeStateFolder(job: RestoreJob, options: Options, output: Outpu
   const imageInputs = requirements === undefined ? {} : { requirements: Buffer.from(requirements, 'base64').toString() };
   const { storage: _replaced, ...others } = settings;
   writeSavedSettings(paths, {
-    settings: { ...others, ...(storage && { storage: storage.given }) },
+    settings: { ...others, ...(merged.settings.storage !== undefined && { storage: merged.settings.storage }) },
     defaults,
     addresses: manifest.addresses,
     imageInputs,

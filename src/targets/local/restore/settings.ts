@@ -1,11 +1,11 @@
 /** The settings of a restored local cluster: those of its original, as far as this machine allows. */
 import { existsSync } from 'node:fs';
 import { parseInspect, type SettingSpec } from '../../../domain/settings.ts';
-import { withoutIdleCache } from '../../../domain/settings/effective.ts';
+import { impliedValues, withoutIdleCache } from '../../../domain/settings/effective.ts';
 import { succeeds } from '../../../util/attempt.ts';
 import { warn, type Output } from '../../../util/output.ts';
 import { isPortFree } from '../../../util/ports.ts';
-import { restoredDefaults, type RestoreJob } from '../../backup/restore-job.ts';
+import type { RestoreJob } from '../../backup/restore-job.ts';
 import { savedSpecs, type SavedSettings, type SettingValues } from '../settings/saved-settings.ts';
 import { checkPool } from '../settings/settings.ts';
 
@@ -24,7 +24,7 @@ export async function settingsToRestore(
   given: SettingValues,
   output: Output,
 ): Promise<Required<Pick<SavedSettings, 'settings' | 'defaults'>>> {
-  const values = withoutIdleCache({ ...restoredDefaults(manifest, given, output), ...relocated }, given);
+  const values = withoutIdleCache({ ...(manifest.defaults ?? impliedValues), ...relocated }, given);
   const settings: Record<string, string> = {};
   const defaults: Record<string, string> = {};
   for (const spec of savedSpecs) {

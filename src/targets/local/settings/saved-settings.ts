@@ -33,7 +33,7 @@ export const savedSpecs: readonly SettingSpec[] = settingSpecs.filter(
 );
 
 type Folders = Pick<ClusterPaths, 'run' | 'state'>;
-type Layout = Pick<LocalCluster, 'mesos'> & { readonly agents: readonly unknown[] };
+type Layout = Pick<LocalCluster, 'mesos' | 'storage' | 'ownShare'> & { readonly agents: readonly unknown[] };
 
 export const savedSettingsFile = 'settings.json';
 
@@ -43,6 +43,14 @@ export const savedSettingsFile = 'settings.json';
  * @throws {RegentError} `REGENT_SAVED_SETTINGS` if the file is damaged or has a newer format
  */
 export function readSavedSettings(folders: Folders, cluster: Layout | null): SavedSettings {
+  const saved = readStored(folders, cluster);
+  // Up to 0.6.0, `up` saved `storage` and used GlusterFS all the same.
+  if (cluster === null || cluster.storage !== undefined || cluster.ownShare === 'replicated') return saved;
+  const { storage: _ignored, ...settings } = saved.settings;
+  return { ...saved, settings };
+}
+
+function readStored(folders: Folders, cluster: Layout | null): SavedSettings {
   const file = join(folders.state, savedSettingsFile);
   if (!existsSync(file)) return cluster === null ? emptySavedSettings : deriveSettings(folders, cluster);
   const refuse = (problem: string, fix: string): never => {

@@ -19,6 +19,7 @@ import {
 } from '../description.ts';
 import { accessOf } from '../../../adapters/calico/datastore.ts';
 import { infraEtcdOf } from '../control-plane/infra-etcd.ts';
+import { findShare, usesGluster, type ShareChoice } from '../share/choice.ts';
 import { zooKeeperServers } from '../control-plane/zookeeper.ts';
 import { contains, formatAddress, overlaps, type Network } from '../../../util/ipv4.ts';
 
@@ -43,14 +44,16 @@ export interface LocalSettings {
   readonly mesos: 'embedded' | 'external';
   /** The number of embedded Mesos masters. Default: 1. */
   readonly masters?: 1 | 3;
-  /** Default: on for a new cluster; any other keeps what it had. */
+  /** Default: as before, or `off` for a new cluster. Only GlusterFS has a cache. */
   readonly shareCache?: ShareCache | undefined;
   /** Default: as before, or `routed` for a new cluster. */
   readonly egressMode?: 'routed' | 'proxy' | undefined;
   /** A cluster that is up keeps the one that it has. */
   readonly notebookDir?: NotebookDir | undefined;
-  /** Default: GlusterFS. A cluster that is up keeps the share that it has. */
+  /** The user's folder for the share. A cluster that is up keeps the share that it has. */
   readonly storage?: StorageFolder | undefined;
+  /** Whether the setting `storage` is `replicated`. */
+  readonly isReplicated?: boolean;
   /** The number of standby daemons. Default: 0. */
   readonly standbys?: number;
   /** Resources that each agent offers. */
@@ -74,6 +77,7 @@ export type ClusterLayout = Pick<
   | 'egressMode'
   | 'notebookDir'
   | 'storage'
+  | 'isReplicated'
 >;
 
 /** The service names of the cluster's daemons. Any of them may be the active one. */
@@ -94,8 +98,8 @@ export interface HostState {
   readonly former: LocalCluster | null;
   /** The networks that the host and other clusters use. */
   readonly taken: readonly TakenNet[];
-  /** Whether there is a share from an earlier start. */
-  readonly hasData?: boolean;
+  /** The share that an earlier start left. Default: that of the description. */
+  readonly found?: ShareChoice | null;
 }
 
 /**
@@ -105,7 +109,7 @@ export interface HostState {
  */
 export function planCluster(
   settings: ClusterLayout,
-  { standing, former, taken, hasData = false }: HostState = readSurroundings(settings.name),
+  { standing, former, taken, found = standing ?? former }: HostState = readSurroundings(settings.name),
 ): LocalCluster {
   const { run, state, log } = clusterPaths(settings.name);
   if (standing !== null) refuseOtherSettings(settings, standing);
@@ -129,14 +133,15 @@ export function planCluster(
   const zookeeper = settings.mesos === 'embedded' && masters.length > 1 ? zooKeeperServers(hostAddress) : [];
   const { notebookDir, storage } = standing ?? settings;
   const previous = standing ?? former;
-  const egressMode = settings.egressMode ?? (previous === null && !hasData ? 'routed' : previous?.egressMode);
-  const shareCache = settings.shareCache ?? (previous === null && !hasData ? 'buffered' : shareCacheOf(previous));
+  const egressMode = settings.egressMode ?? (previous === null && found === null ? 'routed' : previous?.egressMode);
+  const wanted = settings.isReplicated === true ? 'replicated' : found === null ? 'folder' : found.ownShare;
+  const ownShare = standing !== null ? standing.ownShare : storage === undefined ? wanted : undefined;
+  const hasNameCache = usesGluster({ storage, ownShare }) && (settings.shareCache ?? shareCacheOf(previous)) === '1s';
   return {
     ...((standing ?? settings).isVersioned === true && { isVersioned: true }),
-    ...(shareCache !== 'off' && { shareCache: true }),
-    ...(shareCache === '1s' && { hasWriteBehind: true }),
+    ...(ownShare !== undefined && { ownShare }),
+    ...(hasNameCache && { hasNameCache }),
     ...(egressMode === 'routed' && { egressMode }),
-    ...(shareCache === 'buffered' && { isBuffered: true }),
     ...(notebookDir !== undefined && { notebookDir }),
     ...(storage !== undefined && { storage }),
     name: settings.name,
@@ -170,11 +175,7 @@ export function planCluster(
   };
 }
 
-export function shareCacheOf(cluster: LocalCluster | null): ShareCache {
-  if (cluster?.shareCache !== true) return 'off';
-  if (cluster.isBuffered === true) return 'buffered';
-  return cluster.hasWriteBehind === true ? '1s' : 'on';
-}
+export const shareCacheOf = (cluster: LocalCluster | null): ShareCache => (cluster?.hasNameCache === true ? '1s' : 'off');
 
 /** Rejects changes to settings that are fixed while the cluster is up. */
 function refuseOtherSettings(settings: ClusterLayout, standing: LocalCluster): void {
@@ -189,7 +190,7 @@ function refuseOtherSettings(settings: ClusterLayout, standing: LocalCluster): v
   const requested: (readonly [string, string | undefined, string])[] = [
     ['--agents', String(settings.agents), String(standing.agents.length)],
     ['--pool', settings.pool === undefined ? undefined : formatNet(parseNet(settings.pool)), standing.pool],
-    ['--share-cache', settings.shareCache, shareCacheOf(standing)],
+    ['--share-cache', usesGluster(standing) ? settings.shareCache : undefined, shareCacheOf(standing)],
     ['--egress-mode', settings.egressMode, standing.egressMode ?? 'proxy'],
   ];
   const calico = [settings.calicoBinDir, standing.calicoBinDir] as const;
@@ -245,8 +246,7 @@ export function linkName(cluster: string, part: string): string {
 export const isClusterLink = (link: string): boolean => /^rg[0-9a-f]{8}/.test(link);
 
 function readSurroundings(name: string): HostState {
-  const hasData = existsSync(join(clusterPaths(name).state, 'storage.json'));
-  return { standing: readDescription(name), former: readFormerDescription(name), taken: takenNets(name), hasData };
+  return { standing: readDescription(name), former: readFormerDescription(name), taken: takenNets(name), found: findShare(name) };
 }
 
 /** The networks used by the host's addresses and routes, and by other clusters. */

@@ -6,6 +6,7 @@ import type { Options } from '../../../config/options.ts';
 import { RegentError, UsageError } from '../../../domain/errors.ts';
 import { hint } from '../../../domain/hint.ts';
 import type { Settings } from '../../../domain/settings.ts';
+import { replicated } from '../../../domain/settings/topics/infrastructure.ts';
 import { regentUid } from '../../../provision/owned-folder.ts';
 import { attempt } from '../../../util/attempt.ts';
 import { tryRead } from '../../../util/files.ts';
@@ -19,11 +20,10 @@ import { readDescription, readFormerDescription, type LocalCluster, type Storage
 import { refuseFileSystem, refuseRegentsFiles } from '../notebook-dir/choose.ts';
 import { readRestoreRecord } from '../restore/record.ts';
 import { otherClusters } from '../settings/settings.ts';
+import { sharePath } from './choice.ts';
 
 const ifMoved = 'If the files have moved for good, pass --storage again.';
 const giveAnother = 'Give a folder of its own, such as /srv/regent.';
-
-export const sharePath = ({ path }: Pick<StorageFolder, 'path'>): string => join(path, 'share');
 
 function refuse(path: string, problem: string, next = giveAnother): never {
   throw new UsageError(`storage: "${path}" ${problem}`, { next });
@@ -62,19 +62,21 @@ export async function storageToRestore(settings: Settings, options: Options, bac
     return storage;
   } catch (error) {
     if (error instanceof RegentError && options['storage'] === undefined)
-      Object.assign(error, { next: `--storage PATH restores to another folder, and --unset storage to GlusterFS. ${error.next ?? ''}` });
+      Object.assign(error, {
+        next: `--storage PATH restores to another folder, and --unset storage to the state directory. ${error.next ?? ''}`,
+      });
     throw error;
   }
 }
 
 /**
- * Validates `storage`, and returns its folder, if any.
+ * Validates `storage`, and returns the user's folder, if it names one.
  * @param options the command's options. With --storage, an existing cluster accepts that its files are on another disk now
  * @throws {UsageError} with the reason, if the folder is unsuitable, or lacks the files of an existing cluster
  */
 export async function chooseStorage(settings: Settings, options: Options = {}): Promise<StorageFolder | undefined> {
   const { name, storage: given, notebookDir } = settings;
-  if (given === undefined) return undefined;
+  if (given === undefined || given === replicated) return undefined;
   const place = placeOf(given);
   const { path } = place;
   const former = readFormerDescription(name)?.storage;

@@ -9,7 +9,9 @@ import { agentFolders } from '../agents/agent-mounts.ts';
 import { readFormerDescription, type LocalCluster, type StorageFolder } from '../description.ts';
 import { isMountPoint } from '../host/mounts.ts';
 import { identityOf, nestedMountWarnings } from '../notebook-dir/mount.ts';
-import { isPrivate, refuseClaimedStorage, requireFiles, sharePath } from './choose-folder.ts';
+import { isPrivate, refuseClaimedStorage, requireFiles } from './choose-folder.ts';
+import { createOwnStorage, sharePath } from './choice.ts';
+import { finishSwitch } from './migration.ts';
 import type { Share } from './share.ts';
 
 export function folderShare(cluster: LocalCluster, storage: StorageFolder): Share {
@@ -20,12 +22,14 @@ export function folderShare(cluster: LocalCluster, storage: StorageFolder): Shar
     copies: 1,
     folder,
     bricks: [],
-    upgradeAdvice: [],
     check,
     claim() {
       check();
+      const isOwn = cluster.storage === undefined;
+      if (isOwn) finishSwitch(cluster.stateDir);
       // Only a new cluster creates the folder. Once a description exists, a missing or empty folder means that the files are elsewhere.
-      if (readFormerDescription(cluster.name) !== null) return;
+      if (readFormerDescription(cluster.name) !== null) return isOwn ? requireFiles(cluster.name, storage) : undefined;
+      if (isOwn) createOwnStorage(cluster.stateDir);
       chownShare(folder);
       for (const path of [folder, storage.path]) syncFolder(path);
     },

@@ -1,6 +1,7 @@
-/** The share of a local cluster: a GlusterFS volume, or with the setting `storage` a folder of the host. */
+/** The share of a local cluster: a folder of its state directory, the user's folder, or a GlusterFS volume. */
 import type { PartState } from '../../../domain/monitoring/part-state.ts';
 import type { LocalCluster } from '../description.ts';
+import { ownStorage, usesGluster } from './choice.ts';
 import { folderShare } from './folder.ts';
 import { glusterShare } from './gluster/gluster.ts';
 
@@ -8,12 +9,10 @@ export interface Share {
   /** Names the kind of share in progress lines. */
   readonly title: string;
   readonly copies: number;
-  /** The folder of the host that holds the files and outlives a purge; `null` if they are in the cluster's state. */
+  /** The folder of the host that holds the files; `null` for GlusterFS. */
   readonly folder: string | null;
   /** The folders of its bricks, if it has any. */
   readonly bricks: readonly string[];
-  /** What the plan of an upgrade recommends. */
-  readonly upgradeAdvice: readonly string[];
   /** Changes nothing. @throws {UsageError} if the storage does not suit this cluster */
   check(): void;
   /** Reserves the storage. Runs under `machineLock`, before the cluster's description is saved, and throws as `check` does. */
@@ -33,4 +32,4 @@ export interface Share {
 }
 
 export const shareOf = (cluster: LocalCluster): Share =>
-  cluster.storage === undefined ? glusterShare(cluster) : folderShare(cluster, cluster.storage);
+  usesGluster(cluster) ? glusterShare(cluster) : folderShare(cluster, cluster.storage ?? ownStorage(cluster.stateDir));

@@ -10,7 +10,6 @@ import { readDescription, requireKnownState, type LocalCluster } from '../descri
 import { withLock } from '../../../util/lock.ts';
 import { chooseStrategy, etcdMinorOf } from '../../../provision/versions/compatibility.ts';
 import { commandVersion, checkEtcdChoice } from '../../../provision/versions/manifest.ts';
-import { shareOf } from '../share/share.ts';
 import { versions } from '../versions/store.ts';
 import { readConfig } from '../access/cluster-files.ts';
 import { requireRoot } from '../../../util/require-root.ts';
@@ -55,7 +54,7 @@ async function planLocal(name: string, wait: KernelWaitRequest, output: Output):
   const running = cluster.isVersioned === true ? versions.current(name) : null;
   checkEtcdChoice(running?.id, (warning) => output.err(`regent: ${warning}\n`));
   const withAdvice = (plan: UpgradePlan): UpgradePlan =>
-    plan.strategy === 'none' ? plan : { ...plan, notes: [...plan.notes, ...shareOf(cluster).upgradeAdvice, ...egressModeAdvice(cluster)] };
+    plan.strategy === 'none' ? plan : { ...plan, notes: [...plan.notes, ...egressModeAdvice(cluster)] };
   if (running === null) return withAdvice(await planRestart(cluster, null, output));
   const strategy = chooseStrategy(
     { ...running, etcdMinor: etcdMinorOf(versions.path(running.id)) },

@@ -6,6 +6,7 @@ import { isOverlapping } from '../plan/checks.ts';
 import { maxHosts } from '../plan/identify.ts';
 import { UsageError } from '../../../domain/errors.ts';
 import { readSettings, settingSpecs, type Settings, type SettingSource } from '../../../domain/settings.ts';
+import { replicated } from '../../../domain/settings/topics/infrastructure.ts';
 import { parseHostEntry, type HostEntry } from '../../../domain/settings/host-list.ts';
 import { requireCompleteSso } from '../../../domain/settings/topics/logins.ts';
 import { isUrl } from '../../../domain/settings/topics/servers.ts';
@@ -92,6 +93,8 @@ export function requireDeployable(file: ClusterFile): void {
       "Set it to an unused address in the hosts' subnet, or to none behind a load balancer.",
     );
   for (const [flag, next] of Object.entries(inapplicable)) if (flag in values) refuse(file, flag, 'does not apply to a deployment', next);
+  if (settings.storage === replicated)
+    refuse(file, 'storage', 'replicated is only for `up`', 'Remove the key: servers replicate by default.');
   if (settings.shareCache === '1s' && settings.storage !== undefined)
     refuse(
       file,

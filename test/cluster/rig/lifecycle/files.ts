@@ -20,7 +20,6 @@ import { until } from '../../../support/deadline.ts';
 import { installSmallWheel } from '../../../support/small-wheel.ts';
 import { slow } from '../../../support/tags.ts';
 import { agentOf, api, healthyContainers, shell, startKernel } from './notebook-user.ts';
-import { shareCache } from './options.ts';
 import { saveDuringMove } from './planned-move.ts';
 import { restartWithoutPeers } from './storage-restarts.ts';
 import { contentsTests } from '../environment/contents.ts';
@@ -180,8 +179,7 @@ export function fileTests(): void {
         assert.equal(await sh(container, `/opt/packages/python/bin/python -c 'import replaced; replaced.main()'`), 'replaced 1');
     });
 
-    const skip = shareCache !== 'off' && 'the caching client runs on the host';
-    test('a writer whose agent is cut off loses its lock, and cannot write when it returns', { skip }, async (t) => {
+    test('a writer whose agent is cut off loses its lock, and cannot write when it returns', async (t) => {
       const lock = ['import fcntl, os, time', 'f = os.open("locked", os.O_RDWR | os.O_CREAT)', 'fcntl.lockf(f, fcntl.LOCK_EX)'];
       const writer = python(
         second,

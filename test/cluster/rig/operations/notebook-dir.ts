@@ -17,11 +17,9 @@ import {
 import { join } from 'node:path';
 import { before, test } from 'node:test';
 import { readClusterFiles } from '../../../../src/targets/local/access/cluster-files.ts';
-import { servicesFolder } from '../../../../src/targets/local/description.ts';
 import { isMountPoint } from '../../../../src/targets/local/host/mounts.ts';
 import { notebookMountOf } from '../../../../src/targets/local/notebook-dir/mount.ts';
-import { signalService } from '../../../../src/targets/local/host/services.ts';
-import { shareClients } from '../../../../src/targets/local/share/gluster/clients.ts';
+import { agentFolders } from '../../../../src/targets/local/agents/agent-mounts.ts';
 import { command } from '../../../../src/util/process.ts';
 import { until } from '../../../support/deadline.ts';
 import { JupyterClient } from '../../../servers/hosts/site/jupyter-client.ts';
@@ -116,7 +114,7 @@ export function notebookDirTests(): void {
     await using jupyter = await openJupyter();
     const { id } = JSON.parse(String(await jupyter.request('POST', '/api/kernels', { path: '' })));
     await jupyter.runInKernel(id, 'file = open("open.txt", "w", buffering=1)');
-    for (const { service } of shareClients(cluster)) signalService(servicesFolder(cluster), service, 'KILL');
+    for (const agent of cluster.agents) await command('umount', ['--lazy', agentFolders(cluster, agent).share]);
     await until(
       'the share is back',
       () =>

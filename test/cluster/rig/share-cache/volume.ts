@@ -1,14 +1,14 @@
 /** A bare GlusterFS volume with Regent's options and mount service, in namespaces that end with this process. */
+import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { volume } from '../../../../src/provision/bricks.ts';
-import { cachedMountOptions, volumeOptions, type ShareCache } from '../../../../src/provision/storage.ts';
+import { nameCachingMountOptions, volumeOptions } from '../../../../src/provision/storage.ts';
 import { agentFolders } from '../../../../src/targets/local/agents/agent-mounts.ts';
 import { planCluster } from '../../../../src/targets/local/settings/settings.ts';
-import { clientAddresses } from '../../../../src/targets/local/share/gluster/clients.ts';
 import { addStorageServices } from '../../../../src/targets/local/share/gluster/volume.ts';
 import { command } from '../../../../src/util/process.ts';
 import { shellQuote } from '../../../../src/util/shell.ts';
@@ -17,8 +17,8 @@ import { until, within } from '../../../support/deadline.ts';
 import { trial } from '../../../unit/targets/local/trial.ts';
 
 export interface Volume {
-  /** The share of each agent. */
-  readonly shares: readonly string[];
+  /** The share of the first agent. */
+  readonly share: string;
   /** The options of `nsenter` for its namespaces. */
   readonly enter: readonly string[];
   /** A script that kills the client. */
@@ -29,24 +29,26 @@ export interface Volume {
   sh(script: string): Promise<string>;
   /** Runs the service as runit would. */
   mount(): Promise<void>;
-  /** Mounts the volume through another client, by default with the same options. No client learns of its changes. Returns the path. */
+  /** Mounts the volume through another client, by default with a cache of names. Returns the path. */
   mountAgain(options?: readonly string[], reachableBricks?: readonly number[]): Promise<string>;
   killBrick(brick: number): Promise<void>;
   restartBricks(): Promise<void>;
+  /** Waits until the client of a mount has all bricks. */
+  awaitConnections(mount: string): Promise<void>;
   /** Runs the self-heal daemon until all bricks agree. */
   heal(): Promise<void>;
 }
 
 /** @param otherOptions of the volume */
-export async function createVolume(cleanup: AsyncDisposableStack, shareCache: ShareCache = 'on', otherOptions = {}): Promise<Volume> {
+export async function createVolume(cleanup: AsyncDisposableStack, otherOptions = {}): Promise<Volume> {
   const root = mkdtempSync(join(tmpdir(), 'regent-share-'));
   cleanup.defer(() => rmSync(root, { recursive: true, force: true }));
-  const planned = planCluster({ ...trial, shareCache }, { standing: null, former: null, taken: [] });
-  const agents = planned.agents.map((agent) => ({ ...agent, storageDir: join(root, agent.name) }));
+  const planned = planCluster({ ...trial, isReplicated: true }, { standing: null, former: null, taken: [] });
+  const agents = planned.agents.map((agent) => ({ ...agent, netns: '/proc/self/ns/net', storageDir: join(root, agent.name) }));
   const cluster = { ...planned, agents, runDir: root, logDir: join(root, 'log') };
   const folders = agents.map((agent) => agentFolders(cluster, agent));
-  const shares = folders.map(({ share }) => share);
-  for (const folder of [...shares, ...folders.map(({ rawShare }) => rawShare)]) mkdirSync(folder, { recursive: true });
+  const { share, rawShare } = folders[0] ?? assert.fail('there is no agent');
+  for (const folder of [share, rawShare]) mkdirSync(folder, { recursive: true });
   addStorageServices(cluster, join(root, 'service'));
 
   // The shell is the namespace's init: it reaps the daemons, and they die with it.
@@ -64,8 +66,7 @@ export async function createVolume(cleanup: AsyncDisposableStack, shareCache: Sh
   const options = {
     ...volumeOptions({
       brickDisksMib: [1_000, 1_000, 1_000],
-      clients: clientAddresses(cluster),
-      onlyClient: shareCache === 'off' ? undefined : { hasWriteBehind: shareCache !== 'on' },
+      clients: [server],
     }),
     ...otherOptions,
     // A busy machine must not disconnect the client.
@@ -82,24 +83,25 @@ export async function createVolume(cleanup: AsyncDisposableStack, shareCache: Sh
     gluster --mode=script volume set ${volume} ${Object.entries(options).flat().join(' ')}
     gluster --mode=script volume start ${volume}`);
 
-  const isConnected = (brick: number, value: 0 | 1, share = shares[0]): string =>
-    `grep -qx 'connected = ${value}' ${share}/.meta/graphs/active/${volume}-client-${brick}/private`;
-  const awaitConnections = async (): Promise<void> => {
-    await eventually('the client is connected', [0, 1, 2].map((brick) => isConnected(brick, 1)).join(' && '));
+  const isConnected = (brick: number, value: 0 | 1, mount = share): string =>
+    `grep -qx 'connected = ${value}' ${mount}/.meta/graphs/active/${volume}-client-${brick}/private`;
+  const awaitConnections = async (mount = share): Promise<void> => {
+    await eventually('the client is connected', [0, 1, 2].map((brick) => isConnected(brick, 1, mount)).join(' && '));
   };
   return {
-    shares,
+    share,
     enter,
     brick: (brick) => `${root}/brick${brick}`,
     run,
     sh,
+    awaitConnections,
     async mount(): Promise<void> {
-      await sh(`${root}/service/share-host/run >>${root}/client.log 2>&1 & echo $! >${root}/client.pid`);
-      await eventually('the share is mounted', `stat --file-system ${shares.join(' ')} && mountpoint ${shares.at(-1)}`);
+      await sh(`${root}/service/share-agent1/run >>${root}/client.log 2>&1 & echo $! >${root}/client.pid`);
+      await eventually('the share is mounted', `stat --file-system ${share} && mountpoint ${share}`);
       await awaitConnections();
     },
-    killClient: `kill -KILL $(cat ${root}/client.pid); while stat --file-system ${shares[0]} >/dev/null 2>&1; do sleep 0.05; done`,
-    async mountAgain(mountOptions = cachedMountOptions(3), reachable = [0, 1, 2]): Promise<string> {
+    killClient: `kill -KILL $(cat ${root}/client.pid); while stat --file-system ${share} >/dev/null 2>&1; do sleep 0.05; done`,
+    async mountAgain(mountOptions = nameCachingMountOptions, reachable = [0, 1, 2]): Promise<string> {
       const otherShare = mkdtempSync(join(root, 'other-'));
       await sh(`glusterfs ${mountOptions.map(shellQuote).join(' ')} -s ${server} --volfile-id=/${volume} ${otherShare}`);
       await eventually('the other client is connected', reachable.map((brick) => isConnected(brick, 1, otherShare)).join(' && '));

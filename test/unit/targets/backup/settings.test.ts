@@ -135,18 +135,15 @@ test('the cache does not follow a cluster onto a provided share, or back', async
 
 test('a storage that 0.6.0 saved and ignored is not restored', async () => {
   assert.equal((await restoreLocally(ofEarlierRelease(localBackup({ storage: '/srv' }))))['storage'], undefined);
-  writeFileSync(join(state, 'rig.json'), '{}');
-  assert.equal((await restoreLocally(backUp({ storage: '/srv' })))['storage'], undefined);
 });
 
 test('a cluster that has stored no defaults since its upgrade from 0.6.0 is restored with the settings of its daemon', async () => {
-  for (const given of [{}, { storage: '/ignored' }])
-    for (const spec of savedSpecs.filter(({ flag, isPath }) => isPath === undefined && flag !== 'storage')) {
-      const taken = { 'share-cache': '1s', 'egress-mode': 'routed', mem: '900', [spec.flag]: otherValue(spec) };
-      const expected = await restoreLocally(localBackup({}, taken));
-      writeSavedSettings(folders, { settings: given, addresses: {}, imageInputs: {} });
-      assert.deepEqual(await restoreLocally(backUp({ ...taken, ...given })), expected, `${spec.flag} ${JSON.stringify(given)}`);
-    }
+  for (const spec of savedSpecs.filter(({ flag, isPath }) => isPath === undefined && flag !== 'storage')) {
+    const taken = { 'share-cache': '1s', 'egress-mode': 'routed', mem: '900', [spec.flag]: otherValue(spec) };
+    const expected = await restoreLocally(localBackup({}, taken));
+    writeSavedSettings(folders, { settings: {}, addresses: {}, imageInputs: {} });
+    assert.deepEqual(await restoreLocally(backUp(taken)), expected, spec.flag);
+  }
 });
 
 test('default servers are restored with their cache and routing, and without a warning', () => {
@@ -179,9 +176,9 @@ test('a restore on servers lists the settings that the file lacks, without their
   assert.doesNotMatch(warnings, /hunter2/);
 });
 
-test("an earlier release's backup keeps its egress, and gets a warning about the cache that it does not record", async () => {
+test("an earlier release's backup keeps its egress, and servers get a warning about the cache that it does not record", async () => {
   assert.partialDeepStrictEqual(await restoreLocally(ofEarlierRelease(localBackup({}))), { 'egress-mode': 'proxy', 'share-cache': 'off' });
   const applied = { egress: 'db.example.org:5432' };
   assert.deepEqual(restoreOnServers(ofEarlierRelease(serversBackup({}, applied)), {}), { original: { egressMode: 'routed' }, applied });
-  assert.equal(warnings.match(/share-cache is off/g)?.length, 2);
+  assert.equal(warnings.match(/share-cache is off/g)?.length, 1);
 });

@@ -10,13 +10,14 @@ import { volumeOptions } from '../../../../provision/storage.ts';
 import { replaceFile, writeDurably, tryRead, tryReadJson } from '../../../../util/files.ts';
 import { tryCommand, type CommandResult } from '../../../../util/process.ts';
 import { agentFolders } from '../../agents/agent-mounts.ts';
+import { volumeMarker } from '../choice.ts';
 import { brickOf, bricksOf, maxReplica } from './bricks.ts';
 import type { LocalCluster } from '../../description.ts';
 import { isMountPoint } from '../../host/mounts.ts';
 import { terminateProcesses, processesIn, programOf } from '../../host/processes.ts';
 import { awaitReady, pollStartup } from '../../host/service-logs.ts';
 import { addService, isRunning, servicePid, signalService, startService, stopService } from '../../host/services.ts';
-import { clientAddresses, shareClients, type ShareClient } from './clients.ts';
+import { shareClients } from './clients.ts';
 import { succeeds } from '../../../../util/attempt.ts';
 
 /** The volume's configuration, saved once the volume is complete. */
@@ -25,17 +26,13 @@ interface VolumeConfig {
   readonly options: Readonly<Record<string, string>>;
 }
 
-const markerOf = (cluster: LocalCluster): string => join(cluster.stateDir, 'storage.json');
-
 function wanted(cluster: LocalCluster): VolumeConfig {
   const bricks = bricksOf(cluster);
   return {
     bricks: bricks.map((agent) => `${agent.address}:${brickOf(cluster, agent)}`),
     options: volumeOptions({
       brickDisksMib: bricksOf(cluster).map((agent) => diskMib(agentFolders(cluster, agent).brick)),
-      clients: clientAddresses(cluster),
-      onlyClient:
-        cluster.shareCache === true ? { hasWriteBehind: cluster.hasWriteBehind === true || cluster.isBuffered === true } : undefined,
+      clients: cluster.agents.map(({ address }) => address),
     }),
   };
 }
@@ -76,22 +73,21 @@ export function addStorageServices(cluster: LocalCluster, services: string): voi
     // The brick keeps running.
     if (guards.hasChanged) signalService(services, `bricks-${agent.name}`, 'TERM');
   }
-  for (const { service, home, agents, mountPoint, servers, options } of shareClients(cluster)) {
-    const shares = agents.map((agent) => agentFolders(cluster, agent).share);
-    const binds = shares.map((share) => `mount --bind ${mountPoint} ${share}`);
+  for (const { service, agent, share, mountPoint, servers, options } of shareClients(cluster)) {
     addService(services, cluster.logDir, {
       name: service,
       before: [
         // A dead client's mount answers "Transport endpoint is not connected" to every program until it is unmounted.
-        [...shares, mountPoint].map((path) => `umount -l ${path} 2>/dev/null`).join('; '),
+        [share, mountPoint].map((path) => `umount -l ${path} 2>/dev/null`).join('; '),
         // The client accepts no `nosuid,nodev`. This background job waits for its mount (the client replaces the shell, `$$`), sets the
         // flags, and only then binds it to `share`, which therefore never lacks them.
         `{ until mountpoint -q ${mountPoint}; do kill -0 $$ 2>/dev/null || exit; sleep 0.02; done`,
-        `  mount -o remount,bind,nosuid,nodev ${mountPoint} && ${binds.join(' && ')}; } &`,
+        `  mount -o remount,bind,nosuid,nodev ${mountPoint} && mount --bind ${mountPoint} ${share}; } &`,
       ],
       // An agent's client runs in its network namespace but in the host's mount namespace, so that Docker sees the mount.
       command: [
-        ...(home === null ? [] : ['nsenter', `--net=${home.netns}`]),
+        'nsenter',
+        `--net=${agent.netns}`,
         'bash',
         join(guards.folder, 'start-client.sh'),
         String(glusterdPort),
@@ -230,14 +226,11 @@ async function setOptions(cluster: LocalCluster, options: Readonly<Record<string
   await glusterOrThrow(cluster, ['volume', 'set', volume, ...Object.entries(options).flat()]);
 }
 
-const isMounted = (cluster: LocalCluster, { agents }: ShareClient): boolean =>
-  agents.every((agent) => isMountPoint(agentFolders(cluster, agent).share));
-
 async function mountShares(cluster: LocalCluster, services: string): Promise<void> {
   await Promise.all(
     shareClients(cluster).map(async (client) => {
-      if (!((await isRunning(services, client.service)) && isMounted(cluster, client))) await startService(services, client.service);
-      await awaitReady(cluster, client.service, () => isMounted(cluster, client), 30_000);
+      if (!((await isRunning(services, client.service)) && isMountPoint(client.share))) await startService(services, client.service);
+      await awaitReady(cluster, client.service, () => isMountPoint(client.share), 30_000);
     }),
   );
 }
@@ -255,12 +248,12 @@ export async function restartUnmountedClients(cluster: LocalCluster, services: s
   const found = new Set<number>();
   for (const client of shareClients(cluster)) {
     const pid = servicePid(services, client.service);
-    if (pid === null || isMounted(cluster, client)) continue;
+    if (pid === null || isMountPoint(client.share)) continue;
     found.add(pid);
     if (!suspects.has(pid)) continue;
     await stopService(services, client.service, 2_000);
     await startService(services, client.service);
-    remounted.push(...client.agents.map(({ name }) => name));
+    remounted.push(client.agent.name);
   }
   suspects.clear();
   for (const pid of found) suspects.add(pid);
@@ -303,8 +296,8 @@ async function glusterOrThrow(cluster: LocalCluster, args: readonly string[]): P
     });
 }
 
-const readMarker = (cluster: LocalCluster): VolumeConfig | null => tryReadJson(markerOf(cluster));
+const readMarker = (cluster: LocalCluster): VolumeConfig | null => tryReadJson(volumeMarker(cluster.stateDir));
 
 function writeMarker(cluster: LocalCluster, config: VolumeConfig): void {
-  replaceFile(markerOf(cluster), `${JSON.stringify(config)}\n`);
+  replaceFile(volumeMarker(cluster.stateDir), `${JSON.stringify(config)}\n`);
 }

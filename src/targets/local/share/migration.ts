@@ -1,0 +1,58 @@
+/**
+ * The stored steps by which a share moves from GlusterFS, the default up to release 0.8.0, to a folder. The bricks are the share until the
+ * description names the folder, and that happens only after the copy is durable and compared. No step deletes a brick.
+ */
+import { existsSync, globSync, renameSync, statSync } from 'node:fs';
+import { join } from 'node:path';
+import { MachineError } from '../../../domain/errors.ts';
+import { diskMib } from '../../../provision/needs/cluster-host.ts';
+import { existingParent, freeMibAt, syncFolder } from '../../../util/files.ts';
+import { writeDescription, type LocalCluster } from '../description.ts';
+import { isFormerDefault, ownStorage, sharePath, volumeMarker } from './choice.ts';
+import { volumeMib } from './gluster/export.ts';
+
+export const needsShareMigration = (cluster: LocalCluster): boolean => isFormerDefault(cluster);
+
+/** Where the copy is made. No container ever sees this folder, so it can be deleted until the switch. */
+export const incomingFolder = (stateDir: string): string => join(ownStorage(stateDir).path, 'share.incoming');
+
+/** Changes nothing. @throws {MachineError} if the copy would not fit, or its place is taken */
+export async function requireRoomToMigrate(cluster: LocalCluster): Promise<void> {
+  const storage = ownStorage(cluster.stateDir);
+  if (existsSync(sharePath(storage)))
+    throw new MachineError(`cannot move the share to "${sharePath(storage)}", because that folder exists`, { next: 'Move it away.' });
+  const disk = existingParent(storage.path);
+  // The cluster must still be able to start afterwards.
+  const spareMib = statSync(disk).dev === statSync(cluster.stateDir).dev ? diskMib : 0;
+  const filesMib = await volumeMib(cluster);
+  const missingMib = filesMib + spareMib - freeMibAt(disk);
+  if (missingMib <= 0) return;
+  throw new MachineError(
+    `cannot move the share to a folder: its ${filesMib} MiB of files need ${missingMib} MiB more free space on the disk of "${disk}"`,
+    { next: `Free that space, or mount another disk at "${storage.path}".` },
+  );
+}
+
+/** Makes the finished copy the share. The cluster must be down. */
+export function switchToFolder({ hasNameCache: _, ...cluster }: LocalCluster): void {
+  writeDescription({ ...cluster, ownShare: 'folder' }, [cluster.stateDir]);
+  finishSwitch(cluster.stateDir);
+}
+
+/** Call it only if the description names the folder. Idempotent. */
+export function finishSwitch(stateDir: string): void {
+  const storage = ownStorage(stateDir);
+  if (existsSync(sharePath(storage)) || !existsSync(incomingFolder(stateDir))) return;
+  renameSync(incomingFolder(stateDir), sharePath(storage));
+  syncFolder(storage.path);
+}
+
+/** Says how to remove what GlusterFS has left after the move; `null` if there is nothing. */
+export function describeLeftBricks({ ownShare, stateDir }: LocalCluster): string | null {
+  const bricks = join(stateDir, 'agents/*/brick');
+  if (ownShare !== 'folder' || globSync(bricks).length === 0) return null;
+  return (
+    `the share has moved to "${sharePath(ownStorage(stateDir))}". Its GlusterFS bricks are kept, but no longer used. ` +
+    `Once you have checked your files, remove them with: rm -rf ${bricks} ${join(stateDir, 'agents/*/glusterd')} ${volumeMarker(stateDir)}`
+  );
+}
