@@ -14,7 +14,7 @@ const skipped = ['trusted.*', 'system.*', 'security.selinux'].map((pattern) => `
 /** Kills the whole process tree when this process dies, so that an interrupted copy never writes beside the next one. */
 const contained = ['--pdeathsig=KILL', 'unshare', '--pid', '--mount-proc', '--kill-child'];
 
-/** Fills an empty folder, and makes it durable. @throws {MachineError} if a file cannot be read or written */
+/** Fills an empty folder, and makes it durable. Access times are kept to the second. @throws {MachineError} if a file cannot be read or written */
 export async function copyShare(source: ShareSource, target: string): Promise<void> {
   await rsync(source, target, ['--sparse', '--atimes']);
   await command('sync', ['--file-system', target], { timeoutMs: Infinity });

@@ -9,8 +9,8 @@ import { printResult, type Output } from '../../util/output.ts';
 import { daysSince } from '../../provision/image/age.ts';
 import { requireWritable } from '../../provision/needs/installer.ts';
 import { provideNeeds } from '../../provision/needs/needs.ts';
-import { sharePrograms } from '../../targets/local/share/choice.ts';
-import { checkHostFor, clusterPrograms } from '../../provision/needs/cluster-host.ts';
+import { replicated } from '../../domain/settings/topics/infrastructure.ts';
+import { checkHostFor, clusterPrograms, glusterPrograms } from '../../provision/needs/cluster-host.ts';
 
 type ImageOptions = Options & { readonly config?: string; readonly renew?: boolean; readonly compileEtcd?: boolean };
 
@@ -31,7 +31,7 @@ export async function image(options: ImageOptions, output: Output): Promise<numb
     {
       programs: {
         ...clusterPrograms,
-        ...sharePrograms({ name: process.env['REGENT_NAME'] ?? 'regent', storage: process.env['REGENT_STORAGE'] }),
+        ...(process.env['REGENT_STORAGE'] === replicated && glusterPrograms),
       },
       image: packages,
       renew,

@@ -30,7 +30,7 @@ async function copy(): Promise<string> {
 
 test('a copy has the contents, owners, modes, times, links, ACLs and attributes', async () => {
   const target = await copy();
-  const list = `stat -c '%N %F %u:%g %a %h %y' . *; stat -c %x pipe; cat file; getfattr -d file; getfacl -n file folder`;
+  const list = `stat -c '%N %F %u:%g %a %h %y' . *; stat -c %X pipe; cat file; getfattr -d file; getfacl -n file folder`;
   assert.equal(await sh(target, list), await sh(source.folder, list));
   await requireSameFiles(source, target);
 });

@@ -34,8 +34,8 @@ export async function requireRoomToMigrate(cluster: LocalCluster): Promise<void>
 }
 
 /** Makes the finished copy the share. The cluster must be down. */
-export function switchToFolder({ hasNameCache: _, ...cluster }: LocalCluster): void {
-  writeDescription({ ...cluster, ownShare: 'folder' }, [cluster.stateDir]);
+export function switchToFolder(cluster: LocalCluster): void {
+  writeDescription({ ...cluster, ownShare: 'folder', hasNameCache: false }, [cluster.stateDir]);
   finishSwitch(cluster.stateDir);
 }
 
