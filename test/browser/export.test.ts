@@ -120,9 +120,9 @@ test('a single exported moment can be opened again', slow, async () => {
   }
 });
 
-for (const release of ['8e28db5', 'ebfde5d', '27ab5502', '48c385b3', '1656fd76', 'a038f423', '4c919674']) {
+for (const release of ['8e28db5', 'ebfde5d', '27ab5502', '48c385b3', '1656fd76', 'a038f423', '4c919674', '4ac42b21']) {
   test(`a recording of ${release} shows its failover in every view`, async () => {
-    const opened = await inspectFile(join(root, `test/fixtures/interfaces/${release}.recording.jsonl.gz`));
+    const opened = await inspectFile(join(root, `test/fixtures/recordings/${release}.recording.jsonl.gz`));
     try {
       await using reader = await Visitor.open(browser, opened.url);
       await reader.ready();

@@ -1,5 +1,5 @@
 # @tags ci
-"""The names that users, stored data, earlier daemons and the image's own scripts take from the wheel. None of them may disappear."""
+"""The names that users, stored data, the daemon and the image's own scripts take from the wheel. None of them may disappear."""
 
 import ast
 import re
@@ -36,7 +36,7 @@ PICKLED_FUNCTIONS = {
     "pickling.make_dictionary_view": 2,
 }
 
-# The files that the daemons of 0.3.0 and 0.4.0 run by path, with their interpreter flags. Those before 0.3.0 run only the first.
+# The files that the daemons of this and the last release run by path, with their interpreter flags.
 RUN_BY_DAEMONS = {
     "regent_snapshot.py": "-ISEB",
     "regent_backup.py": "-ISEB",
@@ -153,7 +153,7 @@ for name, count in {PICKLED_FUNCTIONS}.items():
 
 
 @pytest.mark.parametrize(("file", "flags"), RUN_BY_DAEMONS.items())
-def test_a_file_that_an_earlier_daemon_runs_gets_past_its_imports(modules, tmp_path, file, flags):
+def test_a_file_that_a_daemon_runs_gets_past_its_imports(modules, tmp_path, file, flags):
     assert_reaches_main(modules, flags, modules / file, cwd=tmp_path)
 
 

@@ -10,12 +10,11 @@ import { jobRoutes } from '../../../src/api/routes/jobs.ts';
 import { readClusterFiles, socketPath } from '../../../src/targets/local/access/cluster-files.ts';
 import { servicesFolder } from '../../../src/targets/local/description.ts';
 import { servicePid } from '../../../src/targets/local/host/services.ts';
-import { command, tryCommand } from '../../../src/util/process.ts';
+import { command } from '../../../src/util/process.ts';
 import { Client } from '../../jupyter/features/users/client.ts';
 import { assertCellRuns, assertKernelOutlivesSession, newPage, openOfflineBrowser, signOn } from '../../jupyter/features/users/pages.ts';
 import { clientId, clientSecret, startOidcProvider } from '../../jupyter/features/users/providers.ts';
 import { until } from '../../support/deadline.ts';
-import { prepareRelease } from '../../servers/hosts/releases.ts';
 import { notebookOf } from '../../support/job-notebooks.ts';
 import { slow } from '../../support/tags.ts';
 import { healthy, listen, name, regent, scratch, tryRegent } from '../rig/test-cluster.ts';
@@ -114,17 +113,6 @@ export function loginTests(): void {
       process.kill(pid, 'SIGCONT');
     }
     await healthy();
-  });
-
-  test('release 0.4.0 refuses to take the cluster over, whether it runs or not', slow, async () => {
-    const earlier = join(await prepareRelease('48c385b3'), 'regent');
-    const attempt = async (action: string): Promise<string> =>
-      JSON.parse((await tryCommand(earlier, [action, '--name', name, '--json'], { timeoutMs: 900_000 })).stdout).error?.message;
-    assert.match(await attempt('upgrade'), /does not support the setting logins/);
-    await regent('down');
-    assert.match(await attempt('up'), /2\+logins/);
-    await regent('down');
-    assert.equal(JSON.parse(await regent('up', '--json')).token, null);
   });
 
   test('a restore brings the accounts back with a warning, and turning logins off replaces the token', slow, async () => {

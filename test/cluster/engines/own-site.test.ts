@@ -193,7 +193,6 @@ describe("run on a site's own Mesos and Calico", { skip }, () => {
     const old = new Regent(site.host('ops2'), await prepareRelease(lastRelease.commit));
     const oldImage = await old.image();
     site.addImage(oldImage.tag, oldImage.path);
-    await site.apply('GlobalNetworkPolicy', 'admit-regent', ingressPolicy(allowFromOps, { action: 'Pass' }));
     old.configure(oldImage.tag);
     await old.start('gateway');
     await old.start('run');
@@ -218,7 +217,6 @@ describe("run on a site's own Mesos and Calico", { skip }, () => {
       assert.match(await jupyter.runInKernel(kernel, 'print(answer)'), /^(regent: .* restored 1 variable .*\n)?42\n$/);
     }
     await move(old, ops2, oldImage.tag, image);
-    // That of 0.7.0 rejects this share, because it is a subfolder of its mount.
     await ops2.must('verify');
     await move(ops2, old, image, oldImage.tag);
   });

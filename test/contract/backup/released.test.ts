@@ -26,6 +26,8 @@ const releases = [
     defaults: defaultsOf070,
     folderAccounts: { users: {}, groups: { 2100000100: 'users' } },
   },
+  // It had the same defaults, and `share-cache: buffered`, which is retired.
+  { version: '0.8.0', id: 'ed9380609af7', cluster: 'r080', defaults: defaultsOf070, folderAccounts: { users: {}, groups: {} } },
 ];
 
 for (const { version, id, cluster, defaults, folderAccounts } of releases)

@@ -48,12 +48,6 @@ export function userSshCases(current: () => World): void {
     assert.equal(first.real.inside('grep -rlF "$(sed -n 3p /etc/ssh/ssh_user_regent)" /shared/ || true'), '');
   });
 
-  test("a daemon of 0.4.0 finds the cluster's key, and not the user's", () => {
-    const { real } = current().first;
-    const read = real.inside('chpst -u regent:regent timeout 2 head -n 1 /home/regent/.ssh/id_ed25519.pub');
-    assert.equal(read, real.inside('chpst -u regent:regent /usr/bin/ssh-keygen -yf /etc/ssh/ssh_user_regent'));
-  });
-
   test('nothing in ~/.ssh breaks a login to a container', async () => {
     const { first, second } = current();
     const everyHost = 'Host *\\n User git\\n Port 2222\\n IdentityFile ~/.ssh/id_ed25519\\n IdentitiesOnly yes\\n ProxyJump localhost:1\\n';

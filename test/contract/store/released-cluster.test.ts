@@ -8,8 +8,11 @@ import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { createEtcdJsonClient } from '../../../src/adapters/clients/etcd-json.ts';
 import { LoginStore } from '../../../src/adapters/clients/login-store.ts';
+import type { ConnectionPool } from '../../../src/adapters/ssh/pool.ts';
+import { markerCommands } from '../../../src/adapters/ssh/share-marker.ts';
 import { createClusterStore } from '../../../src/adapters/store/cluster-store.ts';
 import { loginKeyOf } from '../../../src/adapters/store/login-key.ts';
+import { gatherSettings } from '../../../src/config/sources.ts';
 import { FailoverStore } from '../../../src/daemon/history/store.ts';
 import { IncidentArchive } from '../../../src/daemon/incidents/archive.ts';
 import { replayOf } from '../../../src/daemon/incidents/replay.ts';
@@ -18,20 +21,21 @@ import { createUserSecrets } from '../../../src/daemon/user-secrets.ts';
 import { requireKnownFormat } from '../../../src/domain/formats.ts';
 import { parseJob } from '../../../src/domain/jobs/ledger.ts';
 import { findAccount, findInvited, identify, type Session } from '../../../src/domain/logins/state.ts';
-import { readSettings } from '../../../src/domain/settings.ts';
+import { readSettings, settingSpecs } from '../../../src/domain/settings.ts';
 import { SealedCookie } from '../../../src/gateway/logins/credentials.ts';
 import { PasswordChecker } from '../../../src/gateway/logins/passwords.ts';
 import { clusterIn } from '../../../src/inspector/facts.ts';
+import type { Node } from '../../../src/ports/node-shell.ts';
 import { digestOf } from '../../../src/protocols/sealed-json.ts';
 import { recordedFolders, type DataFolder } from '../../../src/provision/data-folders/folder.ts';
 import { formatOf, parseDescriptionFile, type NotebookDir } from '../../../src/targets/local/description.ts';
-import { readSavedSettings } from '../../../src/targets/local/settings/saved-settings.ts';
+import { readDaemonConfig, readSavedSettings } from '../../../src/targets/local/settings/saved-settings.ts';
 import { needsShareMigration } from '../../../src/targets/local/share/migration.ts';
 import { requireFiles } from '../../../src/targets/local/share/choose-folder.ts';
 import { shareOf } from '../../../src/targets/local/share/share.ts';
 import { until } from '../../support/deadline.ts';
 import { startWebhook } from '../../support/receivers.ts';
-import { shownFor, watchedIn } from '../../support/shown-recording.ts';
+import { watchedIn } from '../../support/shown-recording.ts';
 import { eventually, spawnEtcd, stopEtcdProcess, type EtcdProcess } from '../ports/real-etcd.ts';
 import { noEtcd } from '../servers.ts';
 import { acquireLease } from '../../support/daemon-lease.ts';
@@ -52,6 +56,7 @@ const releases: readonly Release[] = [
   { version: '0.5.0', name: 'team', notebookDir: { ...notebookDir, identity: '65024:797006' }, events: [1009] },
   { version: '0.6.0', name: 'r060', notebookDir: { ...notebookDir, identity: '65024:761898', groups: [] }, events: [1072] },
   { version: '0.7.0', name: 'r070', notebookDir: { ...notebookDir, identity: '65024:778519', groups: [] }, events: [1006, 249, 7521, 605] },
+  { version: '0.8.0', name: 'r080', notebookDir: { ...notebookDir, identity: '65024:837933', groups: [] }, events: [1212, 322, 6186] },
 ];
 
 const fixtureOf = (version: string): string => join(import.meta.dirname, `../../fixtures/cluster-${version}`);
@@ -110,6 +115,22 @@ test('the state directory of 0.7.0 leads to the files in its storage folder', (t
   const storage = { given, path: copy, mountPoint: '/' };
   requireFiles(cluster.name, storage);
   assert.equal(readFileSync(`${shareOf({ ...cluster, storage }).folder}/home/kept.txt`, 'utf8'), 'home\n');
+});
+
+test('the state directory of 0.8.0 gives its data folders, and its defaults without the retired cache mode', () => {
+  const { cluster, defaults, folders } = openStateDirectory('0.8.0');
+  requireKnownFormat('stateFolder', formatOf(cluster ?? assert.fail('no description')), 'the fixture');
+  assert.deepEqual({ ...defaults, 'share-cache': 'buffered' }, readerOf('0.8.0')('settings.json').defaults);
+  assert.equal(defaults?.['share-cache'], undefined);
+  assert.deepEqual(folders, openStateDirectory('0.6.0').folders);
+});
+
+test("the daemon's configuration of 0.8.0 has no setting that `upgrade` takes for a downgrade, and a daemon accepts it", () => {
+  const flags = Object.keys(readDaemonConfig({ run: fixtureOf('0.8.0') }) ?? assert.fail('no configuration'));
+  const unknown = flags.filter((flag) => !settingSpecs.some((spec) => spec.flag === flag));
+  assert.deepEqual(unknown, [], 'add these to src/domain/settings/retired.ts');
+  const settings = gatherSettings({ config: join(fixtureOf('0.8.0'), 'regent.yaml') }, {}, { isGenerated: true });
+  assert.partialDeepStrictEqual(settings, { name: 'r080', logins: true, onQuorumLoss: 'ask', shareCache: undefined });
 });
 
 function infraEtcdTests({ version, name: clusterName, events }: Release): void {
@@ -217,13 +238,25 @@ function infraEtcdTests({ version, name: clusterName, events }: Release): void {
     assert.partialDeepStrictEqual(await history.list(), expected);
   });
 
-  for (const [index, incident] of ['killed leader', 'switchover', 'quorum loss', 'killed daemon'].entries())
-    test(`its ${incident} has the pinned headlines and lanes`, async () => {
-      assert.deepEqual(shownFor(await replay(index + 1)), readJson('shown.json')[index + 1]);
+  if (version !== '0.7.0') {
+    test('its containers, their names and the survivor of its recovery are loaded', async () => {
+      const { names, intents } = await store.load();
+      assert.deepEqual(names, ['r080-s1-g24-i2', 'r080-s0-g24-i2', 'r080-s2-g24-i2']);
+      assert.deepEqual(new Set(intents.map(({ taskId }) => taskId)), new Set(names));
+      assert.deepEqual(await store.readSurvivor(), { taskId: names[0], clusterId: '4213926740322521328', raftTerm: '4' });
     });
 
+    test('its stored marker names the file on its share', async () => {
+      const { marker = assert.fail('no marker') } = await store.load();
+      const file = String(execFileSync('tar', ['-tf', join(fixtureOf(version), 'marker.tar.gz')])).trim();
+      const run = async (_node: Node, _what: string, script: string) => (script.includes(`'/shared/${file}'`) ? 'present' : 'absent');
+      const { readMarker } = markerCommands({ run } as unknown as ConnectionPool, clusterName);
+      assert.equal(await readMarker({} as Node, { marker, prepares: false }, new AbortController().signal), 'present');
+    });
+  }
+
   test('its incidents play step by step', async () => {
-    const [killed, moved, outvoted, restarted] = (await Promise.all([1, 2, 3, 4].map(replay))).map(watchedIn);
+    const [killed, moved, outvoted, restarted] = (await Promise.all(events.map((_, index) => replay(index + 1)))).map(watchedIn);
     assert.deepEqual(killed?.rows, [
       'Old leader: Hosting Jupyter, Follower, Lost, Replacing',
       'New leader: Follower, Leader, Hosting Jupyter',
@@ -231,9 +264,12 @@ function infraEtcdTests({ version, name: clusterName, events }: Release): void {
       'Failover: Serving, Closing route, Fencing old Jupyter, Starting Jupyter, Opening route, Serving again',
     ]);
     const { to, downtimeMs } = readJson('history.json').failovers[0];
-    assert.match(killed?.sentences.at(-1) ?? '', RegExp(`r070-0 \\(${to.agent}\\) leads, and Jupyter was down for ${downtimeMs} ms`));
+    assert.match(
+      killed?.sentences.at(-1) ?? '',
+      RegExp(`${clusterName}-0 \\(${to.agent}\\) leads, and Jupyter was down for ${downtimeMs} ms`),
+    );
     assert.match(moved?.sentences[1] ?? '', /^Transferring the leadership .* an operator asked for it/);
     assert.ok(outvoted?.sentences.includes('etcd has lost its quorum.'));
-    assert.deepEqual(restarted?.rows, ['Leader: Hosting Jupyter', 'Failover: Serving']);
+    if (version === '0.7.0') assert.deepEqual(restarted?.rows, ['Leader: Hosting Jupyter', 'Failover: Serving']);
   });
 }

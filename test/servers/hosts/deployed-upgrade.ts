@@ -1,4 +1,4 @@
-/** Deploys an earlier release, and upgrades it to this checkout while a user works. */
+/** Deploys an earlier release, and moves it to this checkout: by an upgrade while a user works, or by `undeploy` and `deploy`. */
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
@@ -8,16 +8,11 @@ import type { UpgradePlan } from '../../../src/targets/operations/upgrade-plan.t
 import { unitName } from '../../../src/targets/servers/paths.ts';
 import type { FileVersion } from '../../../src/targets/ssh/versions.ts';
 import { statusOf } from './operator-checks.ts';
-import { prepareRelease, type ReleaseCommit } from './releases.ts';
+import { prepareRelease, type Release } from './releases.ts';
 import type { DeployedCluster } from './site/deployed-cluster.ts';
 import type { JupyterClient } from './site/jupyter-client.ts';
 import { describeExperience, User } from './site/user.ts';
 import { thisCheckout } from './test-host.ts';
-
-export interface Release {
-  readonly commit: ReleaseCommit;
-  readonly version: string;
-}
 
 /** A restart of one of these kills containers, or stalls the share or the network. */
 const disruptiveUnits = /-(containers|share|mesh|glusterd|containerd|docker)\.service/;
@@ -36,18 +31,16 @@ async function leaveData(cluster: DeployedCluster, client: JupyterClient): Promi
   return kernel.id;
 }
 
-async function assertDataKept(cluster: DeployedCluster, client: JupyterClient, kernelId: string, release: Release): Promise<void> {
+async function assertDataKept(cluster: DeployedCluster, client: JupyterClient, kernelId: string): Promise<void> {
   assert.equal(await client.read('report.txt'), 'second');
   assert.equal(await asUser(cluster, 2, 'cat ~/kept.txt; etcdctl get --print-value-only app/key'), 'home\nvalue\n');
   assert.match(await client.runInKernel(kernelId, 'print("rate", rates["a"] + 1)'), /rate 42/);
-  // That release kept no earlier versions.
-  if (release.version === '0.3.0') return;
   const { versions } = JSON.parse(await cluster.run('versions', 'list', 'report.txt', '--json')) as { versions: readonly FileVersion[] };
   await cluster.run('versions', 'restore', 'report.txt', versions.at(-1)?.id ?? '', '--to', 'earlier.txt');
   assert.equal(await client.read('earlier.txt'), 'first');
 }
 
-/** Deploys a release. The cluster's commands are those of the release until `checkUpgrade`. */
+/** Deploys a release. The cluster's commands are those of the release until `checkUpgrade` or `checkRedeploy`. */
 export async function deployRelease(cluster: DeployedCluster, { commit }: Release): Promise<void> {
   cluster.launcher = join(await prepareRelease(commit), 'regent');
   await cluster.deploy();
@@ -61,8 +54,6 @@ export async function checkUpgrade(
   t: Pick<TestContext, 'diagnostic'>,
 ): Promise<void> {
   const { site } = cluster;
-  const hasShareCache = !['0.3.0', '0.4.0'].includes(release.version);
-  const isProxyOnly = ['0.3.0', '0.4.0', '0.5.0'].includes(release.version);
   const disruptive = async (): Promise<readonly string[]> => (await cluster.instances()).filter((line) => disruptiveUnits.test(line));
   const kernelId = await leaveData(cluster, client);
   const before = await disruptive();
@@ -70,10 +61,8 @@ export async function checkUpgrade(
 
   cluster.launcher = join(thisCheckout, 'regent');
   const experience = await new User(site, client).worksDuring(async () => {
-    const { strategy, from, to, notes } = JSON.parse(await cluster.run('upgrade', '--json')) as UpgradePlan;
+    const { strategy, from, to } = JSON.parse(await cluster.run('upgrade', '--json')) as UpgradePlan;
     assert.deepEqual([strategy, from?.split('-')[0], to], ['rolling', release.version, commandVersion()]);
-    assert.equal(notes.join('\n').includes('share-cache stays off'), !hasShareCache);
-    assert.equal(notes.join('\n').includes('egress stays proxy-only'), isProxyOnly);
   });
   t.diagnostic(describeExperience(experience));
   // A move of the floating address closes all connections, so it is the most likely cause of a failure.
@@ -81,14 +70,24 @@ export async function checkUpgrade(
   const moves = await site.onAll(`journalctl --utc ${units} | sed -n '/not eligible/p; /MASTER STATE/p'`);
   assert.deepEqual(experience.failures, [], [...experience.failures, ...moves].join('\n'));
 
-  await assertDataKept(cluster, client, kernelId, release);
+  await assertDataKept(cluster, client, kernelId);
   await client.stopKernel(kernelId);
   assert.deepEqual(await disruptive(), before);
   for (const unit of await site.onAll(`systemctl cat ${unitName(cluster.name, 'share')}`))
-    assert.equal(unit.includes(' --entry-timeout=0 '), !hasShareCache, "the share's cache is as the release set it");
+    assert.doesNotMatch(unit, / --entry-timeout=0 /, 'the share keeps its cache');
   const { deployment, applied, problems } = await statusOf(cluster);
   assert.deepEqual(
     { versions: deployment.hosts.map(({ report }) => report?.version), image: applied?.image, problems },
     { versions: site.servers.map(() => commandVersion()), image: nodeImage().tag, problems: [] },
   );
+}
+
+/** Undeploys with the release's command, which keeps the data, and deploys this checkout on it. */
+export async function checkRedeploy(cluster: DeployedCluster): Promise<void> {
+  await asUser(cluster, 1, 'echo notes >/shared/notebooks/kept.txt; echo home >~/kept.txt; etcdctl put app/key value');
+  await cluster.run('undeploy', '--yes');
+  cluster.launcher = join(thisCheckout, 'regent');
+  await cluster.deploy();
+  const kept = await asUser(cluster, 2, 'cat /shared/notebooks/kept.txt ~/kept.txt; etcdctl get --print-value-only app/key');
+  assert.equal(kept, 'notes\nhome\nvalue\n');
 }

@@ -10,21 +10,34 @@ import { programEnvironment } from '../../../src/util/program-environment.ts';
 import { isFullRun } from '../../support/extent.ts';
 import { thisCheckout } from './test-host.ts';
 
-/** Early 0.1.0, late 0.1.0, 0.3.0, 0.4.0, 0.5.0, 0.6.0, 0.7.0 and 0.8.0. */
-export type ReleaseCommit = '8e28db5' | 'ebfde5d' | '27ab5502' | '48c385b3' | '1656fd76' | 'a038f423' | '4c919674' | '4ac42b21';
+export interface Release {
+  readonly commit: string;
+  readonly version: string;
+}
 
 /** The newest release, from which the upgrade tests start. */
-export const lastRelease = { commit: '4ac42b21', version: '0.8.0' } as const;
+export const lastRelease: Release = { commit: '4ac42b21', version: '0.8.0' };
 
-/** The releases that this run upgrades. The default run takes late 0.1.0 and the newest. */
-export const releaseCommits: readonly ReleaseCommit[] = isFullRun
-  ? ['8e28db5', 'ebfde5d', '27ab5502', '48c385b3', '1656fd76', 'a038f423', lastRelease.commit]
-  : ['ebfde5d', lastRelease.commit];
+/** The releases before it. Their stored data must open, but the tests do not upgrade them while they run. */
+export const olderReleases: readonly Release[] = [
+  { commit: '8e28db5', version: '0.1.0' },
+  { commit: 'ebfde5d', version: '0.1.0' },
+  { commit: '27ab5502', version: '0.3.0' },
+  { commit: '48c385b3', version: '0.4.0' },
+  { commit: '1656fd76', version: '0.5.0' },
+  { commit: 'a038f423', version: '0.6.0' },
+  { commit: '4c919674', version: '0.7.0' },
+];
+
+/** Those whose stopped clusters this run opens. The default run takes late 0.1.0. */
+export const olderReleasesToOpen: readonly Release[] = isFullRun
+  ? olderReleases
+  : olderReleases.filter(({ commit }) => commit === 'ebfde5d');
 
 let history: Promise<unknown> | undefined;
 
 /** Returns the path of the checkout, which stays in the cache. Needs this checkout's node image. */
-export async function prepareRelease(commit: ReleaseCommit): Promise<string> {
+export async function prepareRelease(commit: string): Promise<string> {
   const checkout = join(cacheDirectory(), 'releases', commit);
   const cache = join(checkout, '.cache');
   const stamp = join(cache, 'image/stamp');

@@ -23,7 +23,7 @@ export async function withEdit(
   await work().finally(() => writeFileSync(inCheckout(cluster, file), original));
 }
 
-export async function assertNoRequestFails({ host, jupyterUrl }: HostedCluster, work: () => Promise<unknown>): Promise<void> {
+async function assertNoRequestFails({ host, jupyterUrl }: HostedCluster, work: () => Promise<unknown>): Promise<void> {
   const stopFile = '/run/stop-workload';
   rmSync(host.path(stopFile), { force: true });
   const workload = host.run([join(thisCheckout, 'node_modules/.bin/node'), join(import.meta.dirname, 'workload.ts'), jupyterUrl, stopFile]);
@@ -58,7 +58,7 @@ export async function assertRollsBack(cluster: HostedCluster, reason: RegExp): P
 }
 
 /** Starts an upgrade, and kills its command during the gateway's handover or the rollout. */
-export async function killUpgrade({ host, name, launcher }: HostedCluster, during: 'services' | 'containers'): Promise<void> {
+async function killUpgrade({ host, name, launcher }: HostedCluster, during: 'services' | 'containers'): Promise<void> {
   const [file, pattern] = during === 'services' ? ['service/gateway-spare/supervise/pid', /\d/] : ['upgrade.json', /"step":"containers"/];
   const path = host.path(`/run/regent/${name}/${file}`);
   const pid = await host.sh(`${shellQuote(launcher)} upgrade --name ${name} >/run/upgrade.log 2>&1 & echo $!`);

@@ -6,7 +6,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
 import { baseArchive } from '../../servers/hosts/base.ts';
-import { lastRelease, prepareRelease, releaseCommits } from '../../servers/hosts/releases.ts';
+import { lastRelease, olderReleasesToOpen, prepareRelease } from '../../servers/hosts/releases.ts';
 import { thisCheckout } from '../../servers/hosts/test-host.ts';
 
 /** A test builds what is missing, and fails if the cause persists. */
@@ -14,12 +14,10 @@ const reportFailure = (error: unknown): void => void process.stderr.write(`left 
 
 const willRun = (files: RegExp): boolean => process.argv.some((argument) => argument.startsWith('--for=') && files.test(argument));
 
-function usersOf(commit: string): RegExp {
-  if (commit === lastRelease.commit) return /\/journey\/|hosts\/upgrade-rolling$/;
-  return ['8e28db5', 'ebfde5d'].includes(commit) ? /hosts\/upgrade$/ : /hosts\/(upgrade-rolling|deploy-upgrade)$/;
-}
-
-const commits = releaseCommits.filter((commit) => willRun(usersOf(commit)));
+const commits = [
+  ...(willRun(/hosts\/stopped-releases$/) ? olderReleasesToOpen : []),
+  ...(willRun(/\/journey\/|hosts\/upgrade-rolling$/) ? [lastRelease] : []),
+].map(({ commit }) => commit);
 const systems = ([12, 13] as const).filter((system) => willRun(system === 12 ? /test\/servers\// : /hosts\/debian-13$/));
 const bases = systems.map((system) => baseArchive(system).catch(reportFailure));
 try {

@@ -76,10 +76,6 @@ test('without a survivor, the dry run says that the snapshot is used', async () 
   assert.match(await dryRun({ survivor: null, hostsToKeepOff: ['host1'] }), /^No voter responds.*newest snapshot.*marked gone/);
 });
 
-test('the dry run works with a daemon of an earlier release', async () => {
-  assert.match(await dryRun(undefined), /from the most up-to-date survivor[^]*Keep the hosts of the other members off/);
-});
-
 test('the dry run says how to restore a snapshot that is ahead of the survivor', async () => {
   assert.match(await dryRun({ ...withSurvivor, revision: '39' }), /`\.\/regent recover --snapshot a\.db --yes`/);
   assert.doesNotMatch(await dryRun(withSurvivor), /--snapshot/);

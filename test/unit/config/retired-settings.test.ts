@@ -9,7 +9,7 @@ import { readHostFiles } from '../../../src/adapters/backup/host-files.ts';
 import { parseManifest } from '../../../src/adapters/backup/manifest.ts';
 import { makeProgram } from '../../../src/cli/main.ts';
 import { gatherSettings, sourcesOf } from '../../../src/config/sources.ts';
-import { readSettings } from '../../../src/domain/settings.ts';
+import { readSettings, settingSpecs } from '../../../src/domain/settings.ts';
 import { retiredSettings, type RetiredSetting } from '../../../src/domain/settings/retired.ts';
 import { isGeneratedConfig } from '../../../src/targets/daemon-mode.ts';
 import { configPath } from '../../../src/targets/local/access/cluster-files.ts';
@@ -34,6 +34,14 @@ function write(name: string, text: string): string {
 const refusal = (message: RegExp): object => ({ code: 'REGENT_USAGE', message, next: /^Delete this setting\./ });
 const writeOldSettings = (): string =>
   write('settings.json', JSON.stringify({ format: 1, settings: stored, defaults: stored, addresses: stored, imageInputs: stored }));
+
+test('the table of settings has nothing that is retired', () => {
+  for (const { flag, values } of retiredSettings) {
+    const spec = settingSpecs.find((each) => each.flag === flag);
+    if (values === undefined) assert.equal(spec, undefined, flag);
+    for (const value of values ?? []) assert.equal(spec?.read(spec.normalize?.(value) ?? value) ?? null, null, `${flag}: ${value}`);
+  }
+});
 
 test('saved settings lose what is retired, and their file does at its next write', () => {
   const file = writeOldSettings();

@@ -233,10 +233,6 @@ test('a job of 0.5.0 follows its rules until it is edited, with a warning where 
   assert.partialDeepStrictEqual(commands, [{ rulesVersion: undefined }, { rulesVersion: 2 }, { rulesVersion: 2 }]);
 });
 
-test('a job with parameters gets a warning while the containers are those of 0.5.0', async () => {
-  assert.match((await start({ checked: { warnings: [] } }).add({ parameters: { n: '1' } })).warnings.join(), /upgrade/);
-});
-
 test('the command line shows the warnings of a stored job, and edits only what it is given', slow, async (t) => {
   const stored = { ...fixture('cluster-0.5.0/jobs.json')[0], overlap: 'allow', mailTo: ['a@example.org'], runs: [] };
   const { actions } = start({ stored: [stored], checked: { parameters: [], differences: ['"region" differs'] } });

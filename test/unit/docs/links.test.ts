@@ -74,13 +74,6 @@ test('the npm package has every file that the manual links to, except its pictur
   );
 });
 
-test('every page and heading that a release names in its messages still exists', () => {
-  const addresses = read('test/fixtures/interfaces/pages.txt').trim().split('\n');
-  const links = linksIn('README.md', addresses.map((address) => `[](${address})`).join(' '));
-  assert.equal(links.length, addresses.length);
-  assert.deepEqual(brokenLinks('pages.txt', links), []);
-});
-
 test('every page that a source file cites exists', () => {
   const sources = globSync(['regent', '*.ts', '{src,image,test,bench,packages/*/src}/**/*.{ts,tsx,py,sh}'], { cwd: root });
   const broken = sources

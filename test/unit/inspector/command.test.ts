@@ -165,7 +165,7 @@ test('if its port is in use, the inspector warns once, leaves the program runnin
 
 test("the package's command serves a recording on the given port, and refuses one that is in use", async (t) => {
   const command = resolve(import.meta.dirname, '../../../packages/inspector/src/cli.ts');
-  const recording = resolve(import.meta.dirname, '../../fixtures/interfaces/ebfde5d.recording.jsonl.gz');
+  const recording = resolve(import.meta.dirname, '../../fixtures/recordings/ebfde5d.recording.jsonl.gz');
   const holder = createServer().listen(0, '127.0.0.1').unref();
   await once(holder, 'listening');
   const { port } = holder.address() as AddressInfo;

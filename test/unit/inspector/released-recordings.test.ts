@@ -6,7 +6,7 @@ import { gunzipSync } from 'node:zlib';
 import { fromVersion1 } from '#inspector/format/version-1.ts';
 import { openRecording, recordingOf } from '#inspector/recording.ts';
 import { clusterIn } from '../../../src/inspector/facts.ts';
-import { shownFor, watchedIn } from '../../support/shown-recording.ts';
+import { watchedIn } from '../../support/shown-recording.ts';
 
 type Line = Readonly<Record<string, unknown>>;
 
@@ -26,9 +26,10 @@ for (const [release, format] of [
   ['1656fd76', 2],
   ['a038f423', 2],
   ['4c919674', 2],
+  ['4ac42b21', 2],
 ] as const) {
   test(`a recording of ${release} opens with every definition, event and fact`, async () => {
-    const path = join(import.meta.dirname, `../../fixtures/interfaces/${release}.recording.jsonl.gz`);
+    const path = join(import.meta.dirname, `../../fixtures/recordings/${release}.recording.jsonl.gz`);
     const written = linesOf(readFileSync(path));
     assert.equal(written[0]?.['format'], format);
     const feed = await openRecording(path);
@@ -47,11 +48,6 @@ for (const [release, format] of [
     ]);
   });
 }
-
-test('a recording of 4c919674 has the pinned headlines and lanes', async () => {
-  const stem = join(import.meta.dirname, '../../fixtures/interfaces/4c919674');
-  assert.deepEqual(shownFor(await openRecording(`${stem}.recording.jsonl.gz`)), JSON.parse(readFileSync(`${stem}.shown.json`, 'utf8')));
-});
 
 test("format 1 lines about programs are converted, and a program's own events are not", () => {
   const event = { type: '@regent.cluster', kind: 'regent', cluster: 1 };

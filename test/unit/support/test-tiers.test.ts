@@ -210,7 +210,7 @@ test('the summary names what did not run, and how to run it', () => {
 });
 
 test('a skipped file does not run, and the summary names it', () => {
-  const file = 'test/servers/hosts/upgrade.test.ts';
+  const file = 'test/servers/hosts/upgrade-rolling.test.ts';
   const all = filesOf('--remaining');
   assert.ok(all.includes(file));
   assert.deepEqual(

@@ -62,7 +62,7 @@ def test_a_function_that_stored_pickles_name_keeps_its_place_and_signature(name)
 
 
 def test_each_release_with_format_2_has_a_fixture():
-    assert {"0.3.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0"} <= set(RELEASES)
+    assert {"0.3.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0", "0.8.0"} <= set(RELEASES)
 
 
 @pytest.mark.parametrize("release", RELEASES)

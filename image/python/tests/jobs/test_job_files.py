@@ -97,7 +97,12 @@ NOT_KEPT = 'Warning: the linked file "missing.csv" was not kept: it does not exi
 SALES_WITH_LINK = ("succeeded", NOT_KEPT)
 STOCK = ("failed", "ZeroDivisionError: division by zero")
 # The status and the last line of the log of each run.
-RELEASED_RUNS = {"0.5.0": [SALES, STOCK], "0.6.0": [SALES, STOCK], "0.7.0": [SALES_WITH_LINK, SALES_WITH_LINK, STOCK, STOCK]}
+RELEASED_RUNS = {
+    "0.5.0": [SALES, STOCK],
+    "0.6.0": [SALES, STOCK],
+    "0.7.0": [SALES_WITH_LINK, SALES_WITH_LINK, STOCK, STOCK],
+    "0.8.0": [SALES_WITH_LINK, SALES_WITH_LINK, STOCK, STOCK],
+}
 
 
 @pytest.mark.parametrize("release", RELEASED_RUNS)

@@ -11,7 +11,7 @@ from support.released_outputs import Api, open_all, start_outputs
 FOLDER = Path(__file__).with_name("releases")
 
 
-@pytest.mark.parametrize("release", ["0.5.0", "0.6.0", "0.7.0"])
+@pytest.mark.parametrize("release", ["0.5.0", "0.6.0", "0.7.0", "0.8.0"])
 async def test_every_notebook_opens_with_the_outputs_and_runs_that_the_release_showed(
     api: Api, jp_serverapp: ServerApp, volume: Path, release: str
 ) -> None:

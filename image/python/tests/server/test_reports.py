@@ -105,7 +105,7 @@ def released_jobs(release, jp_root_dir, tmp_path, monkeypatch):
 
 
 @pytest.mark.usefixtures("released_jobs")
-@pytest.mark.parametrize("release", ["0.6.0", "0.7.0"])
+@pytest.mark.parametrize("release", ["0.6.0", "0.7.0", "0.8.0"])
 async def test_the_reports_of_a_released_cluster_are_served_whole(get, jp_root_dir):
     for job, url, text in (("sales", "reports/sales", b"Orders per day in north: 120"), ("stock", "reports/stock/1", b"division by zero")):
         [stored] = (jp_root_dir / "job-results" / job).glob("*-1.html")
@@ -115,7 +115,7 @@ async def test_the_reports_of_a_released_cluster_are_served_whole(get, jp_root_d
 
 
 @pytest.mark.usefixtures("released_jobs")
-@pytest.mark.parametrize("release", ["0.7.0"])
+@pytest.mark.parametrize("release", ["0.7.0", "0.8.0"])
 @pytest.mark.parametrize(("url", "region"), [("reports/sales", b"north"), ("reports/sales/2", b"south")])
 async def test_each_run_of_a_released_cluster_serves_the_files_that_it_kept(get, url, region):
     assert (await get(url, file="orders.csv")).body == b"region,orders\n" + region + b",120\n"

@@ -13,7 +13,7 @@ from support.versions import Manager, set_limit
 FOLDER = Path(__file__).with_name("releases")
 
 
-@pytest.mark.parametrize("release", ["0.5.0", "0.6.0", "0.7.0"])
+@pytest.mark.parametrize("release", ["0.5.0", "0.6.0", "0.7.0", "0.8.0"])
 @pytest.mark.parametrize("runs_upkeep", [False, True])
 async def test_every_version_and_deletion_is_restored_as_by_the_release_that_wrote_it(
     notebooks: Path, monkeypatch: pytest.MonkeyPatch, release: str, runs_upkeep: bool

@@ -1,16 +1,12 @@
 /** Settings, size, tokens and logs of a cluster: while it runs, and across `down`, a power loss and `--reset`. */
 import assert from 'node:assert/strict';
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { gunzipSync } from 'node:zlib';
 import { Agent, fetch } from 'undici';
 import { configPath } from '../../../../src/targets/local/access/cluster-files.ts';
-import { readDescription, clusterPaths, servicesFolder } from '../../../../src/targets/local/description.ts';
+import { clusterPaths, servicesFolder } from '../../../../src/targets/local/description.ts';
 import { stopService } from '../../../../src/targets/local/host/services.ts';
-import { start } from '../../../contract/servers.ts';
-import { until } from '../../../support/deadline.ts';
-import { freePort } from '../../../support/free-ports.ts';
 import { slow } from '../../../support/tags.ts';
 import { losePower, rebootHost } from '../losses.ts';
 import { name, regent, startCluster, tryRegent } from '../test-cluster.ts';
@@ -75,15 +71,6 @@ export function settingsTests(): void {
     }
     assert.match((await tryRegent('up')).stderr, /requirements.txt has changed, but the running cluster keeps its image/);
     assert.equal(readFileSync(configPath(name), 'utf8'), config);
-  });
-
-  test('a gateway with the command line of 8e28db5 serves Jupyter', async (t) => {
-    const listen = `127.0.0.1:${await freePort()}`;
-    const args = ['--name', name, '--etcd', `http://${readDescription(name)?.hostAddress}:2379`, '--listen', listen];
-    const gateway = start(process.execPath, [join(import.meta.dirname, '../../../../src/gateway/main.ts'), ...args]);
-    t.after(() => gateway.child.kill());
-    await until('the gateway opens the route', () => gateway.output().includes('"event":"open"'));
-    assert.match(String(await get(`http://${listen}/?token=${first.token}`, '/api/me', 'token')), /"identity"/);
   });
 
   test('hints in status, the daemon log and the inspector name the cluster', async () => {

@@ -15,7 +15,7 @@ import { interruptDeploy } from './changes.ts';
 import { checkRestore } from './restore.ts';
 import type { Stage } from './scenario.ts';
 import { play, revertFaults, scenarios } from './scenarios.ts';
-import { checkReleaseIsStale, staleRelease, upgradeAndRemount } from './storage.ts';
+import { checkReleaseIsStale, replaceRelease, staleRelease } from './storage.ts';
 
 function wholeNumber(text: string): number {
   if (!/^\d{1,9}$/.test(text)) throw new InvalidArgumentError('Expected a whole number.');
@@ -30,7 +30,7 @@ program
   .addOption(new Option('--seeds <count>', 'for storage and partition').choices(['1', '2', '3']).default('3'))
   .option('--faults <number>', 'for mixed', wholeNumber, 25)
   .option('--upgrades <number>', 'for upgrade', wholeNumber, 1)
-  .option('--control', `first deploy ${staleRelease.version}, check that it has stale reads, and upgrade it`)
+  .option('--control', `first deploy ${staleRelease.version}, check that it has stale reads, and replace it`)
   .parse();
 const { debian, seed, seeds, faults, upgrades, control } = program.opts<{
   debian: string;
@@ -78,7 +78,7 @@ try {
   };
   if (control) {
     await attempt('control', checkReleaseIsStale);
-    await attempt('upgrade from the control', upgradeAndRemount);
+    await attempt('replace the control', replaceRelease);
   }
   for (const [name, scenario] of scenarios) if (isSelected(name)) await attempt(name, (stage) => play(scenario, stage));
   // Last, because the client does not trust the restored cluster's certificate.

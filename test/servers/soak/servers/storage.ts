@@ -12,7 +12,8 @@ import {
 } from '../../../cluster/rig/stale-reads/cases.ts';
 import { writeDuringHeal } from '../../../cluster/rig/stale-reads/heal-race.ts';
 import { until } from '../../../support/deadline.ts';
-import { checkUpgrade, type Release } from '../../hosts/deployed-upgrade.ts';
+import { checkRedeploy } from '../../hosts/deployed-upgrade.ts';
+import type { Release } from '../../hosts/releases.ts';
 import { containerProcesses, killAll } from '../../hosts/site/container-processes.ts';
 import { shareHostsOf } from '../../hosts/stale-read-checks.ts';
 import type { Scenario, Stage } from './scenario.ts';
@@ -58,12 +59,10 @@ export async function checkReleaseIsStale(stage: Stage): Promise<void> {
   assert.deepEqual(await findStaleReads(stage), [true, true, true]);
 }
 
-/** Upgrades that deployment while a user works, and then replaces the release's storage clients. */
-export async function upgradeAndRemount({ site, cluster, log }: Stage): Promise<void> {
-  await using client = await cluster.client({ slowdown: 4 });
+/** Deploys this checkout on that deployment's data. */
+export async function replaceRelease({ cluster }: Stage): Promise<void> {
   await cluster.redundant();
-  await checkUpgrade(cluster, client, staleRelease, { diagnostic: log });
-  for (const server of site.servers) await cluster.systemctl(server, 'restart', 'share');
+  await checkRedeploy(cluster);
   await awaitConnections(shareHostsOf(cluster));
 }
 

@@ -43,13 +43,6 @@ test('a login check corrects a wrong token, unless the daemon is deposed', async
   }
 });
 
-test('the Jupyter of an earlier release hangs up on a reload', async () => {
-  for (const reply of ['reloaded', null, '']) {
-    const shell = tokens(reply, []);
-    assert.deepEqual([await shell.canReloadToken(node, 'key', signal), shell.calls[0]], [reply !== '', 'pin key']);
-  }
-});
-
 test('login checks share one connection, even if the response is large', async (t) => {
   let connections = 0;
   const jupyter = createServer((_, response) => response.end('x'.repeat(120_000))).on('connection', () => (connections += 1));

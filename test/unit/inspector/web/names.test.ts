@@ -34,9 +34,9 @@ test('a swap of hostnames is one event, and every other new hostname has its own
   assert.deepEqual(changes(['x', 'gone', 'z'], ['x', 'z']), [{ taskId: 'z', hostname: 'c-1' }]);
 });
 
-for (const release of ['8e28db5', 'ebfde5d', '27ab5502', '48c385b3', '1656fd76', 'a038f423', '4c919674'])
+for (const release of ['8e28db5', 'ebfde5d', '27ab5502', '48c385b3', '1656fd76', 'a038f423', '4c919674', '4ac42b21'])
   test(`in a recording of ${release}, the killed leader keeps its name, and its successor takes it`, async () => {
-    const feed = await openRecording(join(import.meta.dirname, `../../../fixtures/interfaces/${release}.recording.jsonl.gz`));
+    const feed = await openRecording(join(import.meta.dirname, `../../../fixtures/recordings/${release}.recording.jsonl.gz`));
     const store = new Store(new Map([...feed.definitions()].map((definition) => [definition.id, definition])));
     store.frame(feed.frameAt(feed.oldestSeq()) ?? assert.fail(), 0);
     for (const text of feed.textsAfter(feed.oldestSeq()) ?? []) store.add(JSON.parse(text) as FeedEvent);

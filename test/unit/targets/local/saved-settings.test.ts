@@ -16,7 +16,7 @@ beforeEach(() => [config, file].forEach((path) => rmSync(path, { force: true }))
 after(() => rmSync(folder, { recursive: true }));
 
 function writeConfigOf(release: string): void {
-  const text = readFileSync(join(import.meta.dirname, `../../../fixtures/interfaces/${release}.regent.yaml`), 'utf8');
+  const text = readFileSync(join(import.meta.dirname, `../../../fixtures/cluster-0.1.0/${release}.regent.yaml`), 'utf8');
   writeFileSync(config, text.replaceAll('/var/lib/regent/ops', folder));
 }
 

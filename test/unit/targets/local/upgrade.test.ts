@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { formats } from '../../../../src/domain/formats.ts';
 import { installationRoot } from '../../../../src/util/installation.ts';
 import { chooseStrategy, etcdMinorOf, type Release } from '../../../../src/provision/versions/compatibility.ts';
 import { recordFor, type UpgradeRecord } from '../../../../src/targets/local/upgrade/record.ts';
@@ -14,12 +13,6 @@ test('an unfinished upgrade is continued, or redirected so that it still rolls b
       assert.deepEqual(recordFor(to, unfinished(step), running), { ...unfinished('services'), to });
     assert.deepEqual(recordFor(to, unfinished('commit'), running), { ...running, from: 'new', to, step: 'services' });
   }
-});
-
-test('a rollback to 0.4.0 is a rolling upgrade', () => {
-  const etcdMinor = etcdMinorOf(installationRoot);
-  const earlier = { id: '0.4.0', formats: { stateFolder: 2, keyFile: 2, store: 2, backup: 1 }, etcdMinor };
-  assert.equal(chooseStrategy({ id: 'this', formats, etcdMinor }, earlier, []), 'rolling');
 });
 
 test('newer stored formats need a restart, and older ones or unknown settings are refused', () => {
