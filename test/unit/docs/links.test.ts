@@ -36,7 +36,7 @@ function anchorsIn(text: string): readonly string[] {
 function brokenLinks(source: string, links: readonly Link[]): readonly string[] {
   return links.flatMap(({ file, anchor }) => {
     if (!existsSync(join(root, file))) return [`${source}: ${file} does not exist`];
-    if (source !== 'pages.txt' && /^docs\/[a-z-]+\.md$/.test(file)) return [`${source}: ${file} has moved`];
+    if (/^docs\/[a-z-]+\.md$/.test(file)) return [`${source}: ${file} has moved`];
     return anchor === undefined || anchorsIn(read(file)).includes(anchor) ? [] : [`${source}: ${file} has no heading #${anchor}`];
   });
 }
