@@ -7,13 +7,11 @@ import { execIn } from '../src/verify/cluster-view.ts';
 import type { ChaosCluster } from '../src/verify/chaos/cluster.ts';
 import { openChaosCluster } from '../src/targets/local/chaos/cluster.ts';
 import { fullPartition } from '../src/verify/chaos/cluster.ts';
-import { spread, withCluster } from './own-cluster.ts';
+import { replicatedStorage, spread, withCluster } from './own-cluster.ts';
 import type { Row } from './run.ts';
 
 const rounds = 5;
 const targetMs = 5_000;
-/** With the cache, a partition does not cut an agent off from the share. */
-const perAgentClients = ['--share-cache', 'off'];
 
 export default function measure(): Promise<readonly Row[]> {
   return withCluster(async ({ name }) => {
@@ -26,7 +24,7 @@ export default function measure(): Promise<readonly Row[]> {
     } finally {
       await world.close();
     }
-  }, perAgentClients);
+  }, replicatedStorage);
 }
 
 async function blockedMs(world: ChaosCluster, file: string): Promise<number> {

@@ -1,33 +1,53 @@
-/** Saves, cells, git, pip and listings on a local cluster, against plain JupyterLab. REGENT_BENCH_PARTS selects among them. */
-import { setTimeout as delay } from 'node:timers/promises';
-import { cacheSeconds } from '../src/provision/storage.ts';
+/**
+ * Everyday jobs on a local cluster, against plain JupyterLab and OpenSSH, and the time of Regent's commands. A job that has an input runs
+ * with a small and a ten times larger one. REGENT_BENCH_PARTS selects among them.
+ */
 import { compare, type Workload } from './compare.ts';
-import { loadJobs, sizes, timeListing } from './everyday/jobs.ts';
+import { timeCommands } from './everyday/commands.ts';
+import { folderOf, page, plotsOf, textFileOf } from './everyday/files.ts';
+import { sizes } from './everyday/jobs.ts';
 import { withPlainAndCluster, type Servers } from './everyday/plain.ts';
-import { cells, git, listing, packages, saves, smallWrites, sqlite, type Server } from './everyday/workloads.ts';
+import { copiesOf, login, type SshServer } from './everyday/ssh.ts';
+import { terminalOf } from './everyday/terminal.ts';
+import { uploadOf } from './everyday/upload.ts';
+import * as workloads from './everyday/workloads.ts';
 import { findLimits } from './goals.ts';
-import { createNotebookDir, inNotebookDir, withSetting } from './notebook-dir.ts';
+import { createNotebookDir, inNotebookDir } from './notebook-dir.ts';
 import { selectParts } from './parts.ts';
 import type { Row } from './run.ts';
-import { createStorageFolder } from './storage-folder.ts';
 
 type Part = (servers: Servers) => Promise<readonly Row[]>;
 
-const onShare =
-  (workload: Workload<Server>): Part =>
-  (servers) =>
-    compare(workload, servers, (key) => findLimits(`everyday.${key}`));
+function onShare(...each: readonly Workload<SshServer>[]): Part {
+  return async (servers) => {
+    const rows: Row[] = [];
+    for (const workload of each) rows.push(...(await compare(workload, servers, (key) => findLimits(`everyday.${key}`) ?? 'everyday.job')));
+    // A job without an input is the same at both sizes.
+    return [...new Map(rows.map((row) => [row.what, row])).values()];
+  };
+}
 
-const parts = new Map<string, Part | 'notebook-dir' | 'storage'>([
-  ['save', onShare(saves)],
-  ['cells', onShare(cells)],
-  ['git', onShare(git)],
-  ['sqlite', onShare(sqlite)],
-  ['packages', onShare(packages)],
-  ['listing', onShare(listing)],
-  ['expired-cache', afterCacheExpiry],
+const atBothSizes = (workloadOf: (scale: number) => Workload<SshServer>): Part => onShare(workloadOf(1), workloadOf(10));
+
+export const parts = new Map<string, Part | 'notebook-dir'>([
+  ['page', onShare(page)],
+  ['save', onShare(workloads.saves)],
+  ['plots', atBothSizes((scale) => plotsOf(15 * scale))],
+  ['files', atBothSizes((scale) => textFileOf(400 * scale))],
+  ['folders', atBothSizes((scale) => folderOf(70 * scale))],
+  ['upload', atBothSizes((scale) => uploadOf(3 * scale))],
+  ['listing', atBothSizes((scale) => workloads.listingOf(150 * scale))],
+  ['kernels', onShare(workloads.kernels)],
+  ['cells', atBothSizes((scale) => workloads.cellsOf({ trivialCells: 4 * scale, printedLines: 6_000 * scale }))],
+  ['terminal', atBothSizes((scale) => terminalOf({ commands: 5 * scale, lines: 30_000 * scale }))],
+  ['git', atBothSizes((scale) => workloads.gitOf(sizes.tracked * scale))],
+  ['sqlite', atBothSizes((scale) => workloads.sqliteOf(20 * scale))],
+  ['small-writes', atBothSizes((scale) => workloads.smallWritesOf(10 * scale))],
+  ['packages', onShare(workloads.packages)],
+  ['ssh', onShare(login)],
+  ['cp', atBothSizes((scale) => copiesOf({ mib: 12 * scale, files: 60 * scale }))],
+  ['commands', ([, { name }]) => timeCommands(name)],
   ['notebook-dir', 'notebook-dir'],
-  ['storage', 'storage'],
 ]);
 
 export default async function measure(): Promise<readonly Row[]> {
@@ -41,31 +61,9 @@ export default async function measure(): Promise<readonly Row[]> {
   if (selected.includes('notebook-dir')) {
     using folder = createNotebookDir();
     await withPlainAndCluster(['--notebook-dir', folder.path], async (servers) => {
-      for (const workload of [saves, git, sqlite, smallWrites])
+      for (const workload of [workloads.saves, workloads.git, workloads.sqlite, workloads.smallWrites])
         rows.push(...inNotebookDir(await compare(workload, servers, (key) => findLimits(`notebook-dir.${key}`))));
     });
   }
-  if (selected.includes('storage')) {
-    using folder = createStorageFolder();
-    await withPlainAndCluster(['--storage', folder.path], async (servers) => {
-      for (const workload of [saves, cells, git, sqlite, smallWrites, packages, listing])
-        rows.push(...withSetting('storage', await compare(workload, servers, () => 'storage.everyday')));
-    });
-  }
   return rows;
-}
-
-/** Times the first access to files that the share's cache no longer holds. */
-async function afterCacheExpiry([, { client }]: Servers): Promise<readonly Row[]> {
-  await using cleanup = new AsyncDisposableStack();
-  const call = await loadJobs(client, cleanup);
-  await call(`create_folder(${sizes.listed})`);
-  await call(`create_repository(${sizes.tracked})`);
-  await delay((cacheSeconds + 10) * 1000);
-  const row = (job: string, ms = NaN): Row => {
-    const what = `${job} after the cache has expired`;
-    const measured = `${Math.round(ms)} ms`;
-    return { what, measured, cells: [what, '', measured] };
-  };
-  return [row('`git status`', (await call('status()'))['status']), row('The listing', await timeListing(client))];
 }

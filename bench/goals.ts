@@ -21,12 +21,10 @@ export const limits = {
   'release.memory': { unit: '× the baseline', guard: 1.1 },
 
   // Against a peer.
-  'failover.leader': { unit: '× Swarm', goal: 0.25, guard: 0.25 },
-  'failover.spread': { unit: '× Swarm', goal: 0.15, guard: 0.2 },
-  // Plain JupyterLab saves in as little as 4 ms, so this ratio depends most on the machine.
-  'everyday.save': { unit: '× plain', goal: 3, guard: 8 },
-  'everyday.open': { unit: '× plain', goal: 3, guard: 3.5 },
-  'everyday.install': { unit: '× plain', goal: 2, guard: 3.1 },
+  'failover.leader': { unit: '× Swarm', goal: 0.1, guard: 0.25 },
+  'failover.spread': { unit: '× Swarm', goal: 0.1, guard: 0.2 },
+  // For each everyday job without limits of its own.
+  'everyday.job': { unit: '× plain, or 15 ms more', goal: 1.5, guard: 1.5, slackMs: 15 },
   'everyday.sympy': { unit: '× plain', goal: 1.2, guard: 1.3 },
   'everyday.pandas': { unit: '× plain', goal: 1.2, guard: 1.3 },
   'notebook-dir.status': { unit: '× plain', goal: 1.5, guard: 3 },
@@ -34,12 +32,8 @@ export const limits = {
   'notebook-dir.unpack': { unit: '× plain', goal: 1.5, guard: 1.5 },
   'notebook-dir.pieces': { unit: '× plain', goal: 1.5, guard: 1.5 },
   'notebook-dir.sqlite': { unit: '× plain', goal: 1.5, guard: 1.5 },
-  'storage.everyday': { unit: '× plain, or 15 ms more', goal: 1.5, guard: 1.5, slackMs: 15 },
-  // `on` takes about 100 × plain. `1s` must take at most a third of that.
-  'small-writes.default': { unit: '× plain', goal: 10, guard: 10 },
-  'small-writes.on': { unit: '× plain', goal: 10, guard: 150 },
   'small-writes.1s': { unit: '× plain', goal: 10, guard: 34 },
-  'upload.glusterfs': { unit: '× plain', goal: 3, guard: 3 },
+  'upload.replicated': { unit: '× plain', goal: 3, guard: 3 },
   'upload.folder': { unit: '× plain', goal: 1.5, guard: 1.5 },
   'data.read': { unit: '× the host', goal: 1.1, guard: 1.1 },
   'jobs.run': { unit: '× papermill', goal: 1.2, guard: 1.2 },

@@ -6,7 +6,7 @@ import { freePort } from './free-port.ts';
 import { median } from './median.ts';
 
 /** The launcher sets up the compile cache, which saves each program 0.5 s and 30 MB. */
-const launcher = join(import.meta.dirname, '../regent');
+export const launcher = join(import.meta.dirname, '../regent');
 
 /** Runs a command and returns its standard output. Its progress goes to the terminal. */
 export function regent(...args: readonly string[]): string {
@@ -18,6 +18,9 @@ export function launch(program: string, args: readonly string[]): string {
   const env = program === launcher ? process.env : { ...process.env, REGENT_CACHE: undefined };
   return execFileSync(program, args, { env, encoding: 'utf8', stdio: ['ignore', 'pipe', 'inherit'] });
 }
+
+/** The options of `up` for the servers' storage engine. */
+export const replicatedStorage: readonly string[] = ['--storage', 'replicated'];
 
 export interface OwnCluster {
   readonly name: string;

@@ -1,13 +1,14 @@
 /**
  * The time from SIGKILL of a follower's container until it is replaced: by Regent, which must first notice the loss, and by a script that
  * kills the container itself. They take turns on one machine, and one observer chooses the victim and stops the clock for both.
+ * The script's share is on GlusterFS, so Regent's is too.
  */
 import { execFile } from 'node:child_process';
 import { setTimeout as pause } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { comparedRow } from './compare.ts';
 import { takeEqualWeight } from './equal-weight.ts';
-import { regent, withCluster } from './own-cluster.ts';
+import { regent, replicatedStorage, withCluster } from './own-cluster.ts';
 import { PlainCluster } from './plain-cluster.ts';
 import { ElectionError, timeRepair } from './repair-observer.ts';
 import { inOrderOf, roundsOr } from './rounds.ts';
@@ -45,5 +46,5 @@ export default function measure(): Promise<readonly Row[]> {
       }
     }
     return [comparedRow({ what: 'Replace a follower', limits: 'repair.follower' }, theirs, ours)];
-  });
+  }, replicatedStorage);
 }

@@ -2,7 +2,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { deferCleanup } from './cleanup.ts';
 
-/** Creates a temporary folder that `--storage` accepts, on the disk of plain JupyterLab's files. */
+/** Creates a temporary folder that `--storage` accepts. */
 export function createStorageFolder(): Disposable & { readonly path: string } {
   const path = mkdtempSync('/var/tmp/regent-storage-');
   return { path, ...deferCleanup(() => rmSync(path, { recursive: true })) };

@@ -1,12 +1,13 @@
 /**
  * The time until Jupyter responds, for `up` and for a minimal script. On the first start, both load the image into an empty engine and
- * create a volume. On a restart, both keep image and volume. All downloads are cached, and the two take turns on one machine.
+ * create a GlusterFS volume. On a restart, both keep image and volume. All downloads are cached, and the two take turns on
+ * one machine.
  */
 import { deferCleanup } from './cleanup.ts';
 import { comparedRow } from './compare.ts';
 import { takeEqualWeight } from './equal-weight.ts';
 import { freePort } from './free-port.ts';
-import { regent } from './own-cluster.ts';
+import { regent, replicatedStorage } from './own-cluster.ts';
 import { PlainCluster } from './plain-cluster.ts';
 import { roundsOr, takeTurns } from './rounds.ts';
 import type { Row } from './run.ts';
@@ -41,7 +42,7 @@ async function timeScript(cgroupParent: string): Promise<Starts> {
 async function timeRegent(): Promise<Starts> {
   const name = `up${process.pid.toString(36)}`;
   const listen = `127.0.0.1:${await freePort()}`;
-  const up = (): number => timed(() => regent('up', '--name', name, '--listen', listen, '--json', '--quiet'));
+  const up = (): number => timed(() => regent('up', '--name', name, '--listen', listen, ...replicatedStorage, '--json', '--quiet'));
   using _cluster = deferCleanup(() => regent('down', '--name', name, '--purge', '--quiet'));
   const first = up();
   regent('down', '--name', name, '--quiet');

@@ -3,23 +3,23 @@ import { compare } from './compare.ts';
 import { withPlainAndCluster } from './everyday/plain.ts';
 import { upload } from './everyday/upload.ts';
 import type { LimitName } from './goals.ts';
-import { createNotebookDir, withSetting } from './notebook-dir.ts';
+import { createNotebookDir, inNotebookDir, withSetting } from './notebook-dir.ts';
+import { replicatedStorage } from './own-cluster.ts';
 import { selectParts } from './parts.ts';
 import type { Row } from './run.ts';
-import { createStorageFolder } from './storage-folder.ts';
 
 const onCluster = (options: readonly string[], limits: LimitName): Promise<readonly Row[]> =>
   withPlainAndCluster(options, (servers) => compare(upload, servers, () => limits));
 
-async function inFolder(flag: string, create: typeof createStorageFolder): Promise<readonly Row[]> {
-  using folder = create();
-  return withSetting(flag, await onCluster([`--${flag}`, folder.path], 'upload.folder'));
+async function toNotebookDir(): Promise<readonly Row[]> {
+  using folder = createNotebookDir();
+  return inNotebookDir(await onCluster(['--notebook-dir', folder.path], 'upload.folder'));
 }
 
 const parts = new Map([
-  ['glusterfs', () => onCluster([], 'upload.glusterfs')],
-  ['notebook-dir', () => inFolder('notebook-dir', createNotebookDir)],
-  ['storage', () => inFolder('storage', createStorageFolder)],
+  ['default', () => onCluster([], 'upload.folder')],
+  ['notebook-dir', toNotebookDir],
+  ['replicated', async () => withSetting('storage: replicated', await onCluster(replicatedStorage, 'upload.replicated'))],
 ]);
 
 export default async function measure(): Promise<readonly Row[]> {

@@ -5,9 +5,13 @@ import { on } from 'node:events';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { WebSocket } from 'ws';
 import type { JupyterClient } from '../../test/servers/hosts/site/jupyter-client.ts';
+import { elapsedMs, notebookCells } from './jobs.ts';
 
-export const cellsPerSample = 20;
-export const printedLines = 100_000;
+export interface CellSizes {
+  readonly trivialCells: number;
+  readonly printedLines: number;
+}
+
 /** Jupyter drops output above 1 MB per second, averaged over 3 s. */
 const pauseMs = 1_000;
 
@@ -21,6 +25,7 @@ interface Message {
 export async function openCells(
   client: JupyterClient,
   path: string,
+  { trivialCells, printedLines }: CellSizes,
   cleanup: AsyncDisposableStack,
 ): Promise<() => Promise<Record<'cell' | 'print', number>>> {
   const session = await client.request('POST', '/api/sessions', { path, name: path, type: 'notebook', kernel: { name: 'python3' } });
@@ -32,13 +37,27 @@ export async function openCells(
   return async () => {
     await delay(pauseMs);
     const startMs = performance.now();
-    for (let k = 0; k < cellsPerSample; k += 1) assert.equal(await execute(socket, `cell-${k}`, `print(${k})`), `${k}\n`);
+    for (let k = 0; k < trivialCells; k += 1) assert.equal(await execute(socket, `cell-${k % notebookCells}`, `print(${k})`), `${k}\n`);
     const middleMs = performance.now();
     const output = await execute(socket, 'cell-0', `for line in range(${printedLines}): print(line)`);
     const print = performance.now() - middleMs;
     assert.equal(output.split('\n').length - 1, printedLines);
     return { cell: middleMs - startMs, print };
   };
+}
+
+/** Times a new notebook's session until its first cell has run, a restart until the next one has, and the shutdown. */
+export async function timeKernel(client: JupyterClient, path: string): Promise<Record<'start' | 'restart' | 'shutdown', number>> {
+  const runCell = async (kernel: string): Promise<void> => assert.equal(await client.runInKernel(kernel, 'print(6 * 7)'), '42\n');
+  const startMs = performance.now();
+  const session = await client.request('POST', '/api/sessions', { path, name: path, type: 'notebook', kernel: { name: 'python3' } });
+  const { id, kernel } = JSON.parse(String(session)) as { id: string; kernel: { id: string } };
+  await runCell(kernel.id);
+  const start = performance.now() - startMs;
+  await delay(pauseMs);
+  const restart = await elapsedMs(() => client.request('POST', `/api/kernels/${kernel.id}/restart`).then(() => runCell(kernel.id)));
+  await delay(pauseMs);
+  return { start, restart, shutdown: await elapsedMs(() => client.request('DELETE', `/api/sessions/${id}`)) };
 }
 
 async function execute(socket: WebSocket, cellId: string, code: string): Promise<string> {

@@ -47,6 +47,14 @@ def commit_all() -> Times:
     return {"commit": commit}
 
 
+def create_tree(files: int) -> Times:
+    for number in range(files):
+        file = Path(f"tree-{files}/p{number % 7}/{number}.csv")
+        file.parent.mkdir(parents=True, exist_ok=True)
+        file.write_text(os.urandom(1500).hex())
+    return {}
+
+
 def commit_one() -> Times:
     return {"commitOne": shell_ms(f"cd repository && echo 'y = 1' >>p1/q/m1.py && {COMMIT} -am change")}
 
@@ -78,9 +86,9 @@ def remove_repository() -> Times:
 
 
 def create_folder(files: int) -> Times:
-    os.makedirs("many", exist_ok=True)
+    os.makedirs(f"many-{files}", exist_ok=True)
     with ThreadPoolExecutor(4) as pool:
-        list(pool.map(lambda number: os.close(os.open(f"many/{number}.csv", os.O_CREAT, 0o644)), range(files)))
+        list(pool.map(lambda number: os.close(os.open(f"many-{files}/{number}.csv", os.O_CREAT, 0o644)), range(files)))
     return {}
 
 

@@ -17,7 +17,7 @@ export const slowdown = 120;
 
 /** Lists the folder of `create_folder`, and resolves to the milliseconds. */
 export async function timeListing(client: JupyterClient, files = sizes.listed): Promise<number> {
-  const { ms, body } = await timeRequest(client, 'GET', 'many');
+  const { ms, body } = await timeRequest(client, 'GET', `many-${files}`);
   assert.equal((JSON.parse(body) as { content: unknown[] }).content.length, files);
   return ms;
 }
@@ -49,14 +49,22 @@ export async function timeRequest(
   return { ms: performance.now() - startMs, body: answer ?? assert.fail(`${path} is missing`) };
 }
 
+export async function elapsedMs(job: () => Promise<unknown>): Promise<number> {
+  const startMs = performance.now();
+  await job();
+  return performance.now() - startMs;
+}
+
+export const notebookCells = 20;
+
 /** Each version has a new signature, as after an edit. */
-export function notebook(version: string): object {
-  const cells = Array.from({ length: 20 }, (_, k) => ({
+export function notebook(version: string, length = notebookCells, outputsOf: (cell: number) => readonly object[] = () => []): object {
+  const cells = Array.from({ length }, (_, k) => ({
     id: `cell-${k}`,
     cell_type: 'code',
     source: `# ${version}\n${'total = sum(range(100))\n'.repeat(10)}`,
     metadata: {},
-    outputs: [],
+    outputs: outputsOf(k),
     execution_count: null,
   }));
   return { type: 'notebook', content: { cells, metadata: {}, nbformat: 4, nbformat_minor: 5 } };

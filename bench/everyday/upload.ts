@@ -6,10 +6,7 @@ import { roundsOr } from '../rounds.ts';
 import { timeRequest } from './jobs.ts';
 import type { Server } from './workloads.ts';
 
-/** This exceeds the largest file that the history keeps a copy of. */
-const uploadedMib = 128;
-
-export const upload: Workload<Server> = {
+export const uploadOf = (uploadedMib: number): Workload<Server> => ({
   subjects: { upload: { what: `Upload ${uploadedMib} MiB` } },
   rounds: roundsOr(6),
   prepare: ({ client }) =>
@@ -30,4 +27,7 @@ export const upload: Workload<Server> = {
       await timeRequest(client, 'DELETE', 'upload.bin');
       return { upload: totalMs };
     }),
-};
+});
+
+/** This exceeds the largest file that the history keeps a copy of. */
+export const upload = uploadOf(128);

@@ -4,7 +4,7 @@ import type { JupyterClient } from '../../test/servers/hosts/site/jupyter-client
 import type { Workload } from '../compare.ts';
 import { median } from '../median.ts';
 import { roundsOr } from '../rounds.ts';
-import { cellsPerSample, openCells, printedLines } from './cells.ts';
+import { openCells, timeKernel, type CellSizes } from './cells.ts';
 import { loadJobs, notebook, sizes, timeListing, timeRequest, uploadWheels } from './jobs.ts';
 
 export interface Server {
@@ -12,8 +12,6 @@ export interface Server {
 }
 
 const rounds = roundsOr(6);
-const writtenMib = 100;
-const committedRows = 200;
 const statusRepeats = 5;
 
 export const saves: Workload<Server> = {
@@ -35,33 +33,46 @@ export const saves: Workload<Server> = {
   },
 };
 
-export const cells: Workload<Server> = {
-  subjects: { cell: { what: `Run ${cellsPerSample} trivial cells` }, print: { what: `Print ${printedLines} lines` } },
+export const cellsOf = (cellSizes: CellSizes): Workload<Server> => ({
+  subjects: { cell: { what: `Run ${cellSizes.trivialCells} trivial cells` }, print: { what: `Print ${cellSizes.printedLines} lines` } },
   rounds,
   async prepare({ client }, cleanup) {
     await timeRequest(client, 'PUT', 'cells.ipynb', notebook('cells'));
-    return openCells(client, 'cells.ipynb', cleanup);
+    return openCells(client, 'cells.ipynb', cellSizes, cleanup);
+  },
+});
+
+export const kernels: Workload<Server> = {
+  subjects: {
+    start: { what: 'Start a kernel and run a cell' },
+    restart: { what: 'Restart it and run a cell' },
+    shutdown: { what: 'Shut it down' },
+  },
+  rounds,
+  async prepare({ client }) {
+    await timeRequest(client, 'PUT', 'kernel.ipynb', notebook('kernel'));
+    return () => timeKernel(client, 'kernel.ipynb');
   },
 };
 
-export const git: Workload<Server> = {
+export const gitOf = (files: number): Workload<Server> => ({
   subjects: {
-    unpack: { what: `Unpack ${sizes.tracked} files` },
-    commit: { what: '`git add` and `commit` them' },
-    status: { what: '`git status`' },
-    remove: { what: 'Remove the repository' },
+    unpack: { what: `Unpack ${files} files` },
+    commit: { what: `\`git add\` and \`commit\` ${files} files` },
+    status: { what: `\`git status\` of ${files} files` },
+    remove: { what: `Remove the repository of ${files} files` },
   },
   rounds,
   async prepare({ client }, cleanup) {
     const call = await loadJobs(client, cleanup);
     return async () => {
-      const created = await call(`create_repository(${sizes.tracked})`);
+      const created = await call(`create_repository(${files})`);
       const statusMs: number[] = [];
       for (let k = 0; k < statusRepeats; k += 1) statusMs.push((await call('status()'))['status'] ?? NaN);
       return { ...created, status: median(statusMs), ...(await call('remove_repository()')) };
     };
   },
-};
+});
 
 export const packages: Workload<Server> = {
   subjects: {
@@ -78,18 +89,25 @@ export const packages: Workload<Server> = {
   },
 };
 
-export const listing: Workload<Server> = {
-  subjects: { list: { what: `List ${sizes.listed} files in Jupyter` } },
+export const listingOf = (files: number): Workload<Server> => ({
+  subjects: { list: { what: `List ${files} files in Jupyter` } },
   rounds,
   async prepare({ client }, cleanup) {
     const call = await loadJobs(client, cleanup);
-    await call(`create_folder(${sizes.listed})`);
-    return async () => ({ list: await timeListing(client) });
+    await call(`create_folder(${files})`);
+    return async () => ({ list: await timeListing(client, files) });
   },
-};
+});
 
-export const smallWrites = inKernel('pieces', `Write ${writtenMib} MiB in 8 KiB pieces`, `write_in_pieces(${writtenMib})`);
-export const sqlite = inKernel('sqlite', `${committedRows} SQLite transactions`, `commit_rows(${committedRows})`);
+export const smallWritesOf = (mib: number): Workload<Server> =>
+  inKernel('pieces', `Write ${mib} MiB in 8 KiB pieces`, `write_in_pieces(${mib})`);
+export const sqliteOf = (rows: number): Workload<Server> => inKernel('sqlite', `${rows} SQLite transactions`, `commit_rows(${rows})`);
+
+export const cells = cellsOf({ trivialCells: 20, printedLines: 100_000 });
+export const git = gitOf(sizes.tracked);
+export const listing = listingOf(sizes.listed);
+export const smallWrites = smallWritesOf(100);
+export const sqlite = sqliteOf(200);
 
 /** Builds a workload from one call of a function in jobs.py. */
 function inKernel(key: string, what: string, expression: string): Workload<Server> {

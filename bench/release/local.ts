@@ -1,12 +1,10 @@
 /** The parts of `release` that run on two local clusters. */
-import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { ApiClient } from '../../src/api/client.ts';
-import { readClusterFiles, socketPath } from '../../src/targets/local/access/cluster-files.ts';
-import { agentFolders } from '../../src/targets/local/agents/agent-mounts.ts';
+import { socketPath } from '../../src/targets/local/access/cluster-files.ts';
 import { JupyterClient } from '../../test/servers/hosts/site/jupyter-client.ts';
 import { thisCheckout } from '../../test/servers/hosts/test-host.ts';
 import { deferCleanup } from '../cleanup.ts';
@@ -18,7 +16,7 @@ import { createNotebookDir, inNotebookDir } from '../notebook-dir.ts';
 import { launch, type OwnCluster } from '../own-cluster.ts';
 import { roundsOr } from '../rounds.ts';
 import type { Row } from '../run.ts';
-import { requestsSent } from '../share-requests.ts';
+import { createStorageFolder } from '../storage-folder.ts';
 import { docker } from '../swarm.ts';
 import { untilCellRuns } from '../until-cell-runs.ts';
 
@@ -34,25 +32,6 @@ const settleMs = 4_000;
 const repairDeadline = { timeoutMs: 120_000 };
 /** By default, `up` derives etcd's timing from the load that it observes, so the sides could differ. */
 const equalTiming = ['--election-ms', '900'];
-
-const countedSaves: Workload<Side> = {
-  ...saves,
-  subjects: { ...saves.subjects, requests: { what: 'Requests to the bricks for both', unit: 'requests' } },
-  async prepare(side, cleanup) {
-    const measure = await saves.prepare(side, cleanup);
-    const { cluster } = readClusterFiles(side.name);
-    const { containers, leader } = await side.api.until(({ whole }) => whole, repairDeadline);
-    const agentName = containers.find(({ taskId }) => taskId === leader)?.agent;
-    const { share } = agentFolders(
-      cluster,
-      cluster.agents.find(({ name }) => name === agentName) ?? assert.fail('the leader has no agent'),
-    );
-    return async () => {
-      const before = requestsSent(share);
-      return { ...(await measure()), requests: requestsSent(share) - before };
-    };
-  },
-};
 
 const failovers: Workload<Side> = {
   subjects: {
@@ -75,7 +54,7 @@ const noSlower =
     compare(workload, sides, () => 'release.noSlower');
 
 export const localParts: ReadonlyMap<string, Part> = new Map([
-  ['save', noSlower(countedSaves)],
+  ['save', noSlower(saves)],
   ['cells', noSlower(cells)],
   ['failover', noSlower(failovers)],
   ['frozen', noSlower(freezes)],
@@ -101,8 +80,10 @@ async function start(cleanup: AsyncDisposableStack, suffix: string, checkout: st
   const name = `bench${process.pid.toString(36)}${suffix}`;
   const regent = (...args: readonly string[]): string => launch(join(checkout, 'regent'), [...args, '--name', name, '--quiet']);
   const folder = cleanup.use(createNotebookDir());
+  // Releases differ in their default storage.
+  const storage = cleanup.use(createStorageFolder());
   cleanup.use(deferCleanup(() => regent('down', '--purge')));
-  const up = ['up', '--listen', `127.0.0.1:${await freePort()}`, '--json', ...equalTiming];
+  const up = ['up', '--listen', `127.0.0.1:${await freePort()}`, '--storage', storage.path, '--json', ...equalTiming];
   const cluster = JSON.parse(regent(...up)) as Omit<OwnCluster, 'name'>;
   return {
     ...cluster,

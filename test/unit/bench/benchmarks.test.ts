@@ -137,6 +137,6 @@ test("the simulator's yardstick depends on no other code, and its work has not c
 });
 
 test('a limit with slack allows either its ratio or that many milliseconds more', () => {
-  const fails = (plain: number, ms: number) => hasRegressed(comparedRow({ what: 'job', limits: 'storage.everyday' }, [plain], [ms]));
+  const fails = (plain: number, ms: number) => hasRegressed(comparedRow({ what: 'job', limits: 'everyday.job' }, [plain], [ms]));
   assert.deepEqual([fails(10, 24), fails(10, 26), fails(100, 149), fails(100, 151)], [false, true, false, true]);
 });

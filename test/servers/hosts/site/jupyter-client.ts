@@ -83,6 +83,12 @@ export class JupyterClient implements AsyncDisposable {
     return socket;
   }
 
+  /** The socket is not open yet, so that the caller can listen for the output that a terminal sends first. */
+  terminalSocket(name: string): WebSocket {
+    const url = new URL(`terminals/websocket/${name}${this.#url.search}`, this.#url);
+    return new WebSocket(url.href.replace('http', 'ws'), { agent: this.#agent });
+  }
+
   #channelsUrl(id: string): string {
     return new URL(`api/kernels/${id}/channels${this.#url.search}`, this.#url).href.replace('http', 'ws');
   }
