@@ -23,6 +23,11 @@ _SERVER_FOLDER = pickle.dumps("/home/regent", protocol=5)
 # The SHA-256 of a chunk file, or inline data.
 Chunk = str | bytes
 
+# See included.py. The key in a request's metadata, and the suffix of the report beside the connection file.
+ORDER_KEY, REPORT_SUFFIX = "regentOrder", ".restored"
+# For each kernel process: the number of its last request that a state includes, and the id of the last one that was a cell.
+Included = dict[str, tuple[int, str]]
+
 
 @dataclass
 class Head:
@@ -43,9 +48,11 @@ class Head:
     settings: dict[str, bytes] = field(default_factory=dict)
     # The variables that an earlier restore has lost, until a cell has shown them. Releases before 0.8.0 neither write nor read this field.
     unreported: dict[str, str] = field(default_factory=dict)
+    # Releases before 0.9.0 neither write nor read this field.
+    included: Included = field(default_factory=dict)
 
     def __setstate__(self, state: dict[str, object]) -> None:
-        self.__dict__.update({"unreported": {}} | state)
+        self.__dict__.update({"unreported": {}, "included": {}} | state)
         if "unreported" not in state and self.settings.get("working directory") == _SERVER_FOLDER:
             del self.settings["working directory"]
 

@@ -15,6 +15,7 @@ from IPython.core.error import UsageError
 import regent
 
 from . import namespace, settings, upstream
+from .included import report_restore, with_current_request
 from .progress import CrashMarker, MoveReport
 from .records import ANY_CELL, CLOSED_FILE, CRASHED, EVERYTHING, UNSAVED, Head, describe
 from .restore import Restore
@@ -89,6 +90,8 @@ class Session:
             self._scheduler.excluded = dict.fromkeys(crashed, CRASHED)
             self._restore.lost |= {name: CRASHED for name in crashed if name in self._restore.lost}
         marker.clear()
+        if self._restore:
+            report_restore(self._restore.head, (name for name, reason in self._restore.lost.items() if reason != CLOSED_FILE))
         if self._is_enabled or regent.is_on_for_all():
             self._shell.extension_manager.load_extension("regent")
         else:
@@ -196,7 +199,7 @@ class Session:
             del self._running[self._running.index(result.info) :]
         if self._running or not self._is_saving or self._is_restoring:
             return
-        rebound = self._advance(self._shell.execution_count - 1)
+        rebound = self._advance(self._shell.execution_count - 1, has_finished=True)
         head, self._head_failure = self._head, {}
         try:
             self._store.write_head(head)
@@ -229,9 +232,10 @@ class Session:
     def _variables(self) -> dict[str, Any]:
         return namespace.variables(self._shell, self._attributes)
 
-    def _advance(self, cell: int) -> set[str]:
+    def _advance(self, cell: int, has_finished: bool = False) -> set[str]:
         """Makes the next head, and returns the names that were rebound."""
         head = Head(self._head.sequence + 1, self._head.cell if self._is_report_due else cell, self._is_enabled)
+        head.included = with_current_request(self._head.included, self._shell, has_finished)
         variables = self._variables()
         for name, value in variables.items():
             if namespace.is_constant(value):
