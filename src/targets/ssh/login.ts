@@ -27,7 +27,9 @@ export const knownHostsOf = (hostCas: readonly string[]): string => hostCas.map(
 
 /** Runs the command, or a shell if it is empty. Resolves to the exit status of `ssh`. */
 export function logIn({ command, ...login }: Login & { readonly command: readonly string[] }): Promise<number> {
-  return withLogin(login, 'ssh', [`${login.user}@${login.address}`, ...(command.length === 0 ? [] : ['--', ...command])]);
+  // The daemon also logs in as root. A planned change waits only for the commands that have this variable.
+  const marker = login.user === 'root' ? ['-o', 'SetEnv=REGENT_OPERATOR=1'] : [];
+  return withLogin(login, 'ssh', [...marker, `${login.user}@${login.address}`, ...(command.length === 0 ? [] : ['--', ...command])]);
 }
 
 /** Connects standard input and output to the container's sshd, for use as a `ProxyCommand`. */

@@ -71,6 +71,18 @@ def test_the_missing_space_is_that_of_all_kernels_together(tmp_path, monkeypatch
 
 
 def test_a_save_that_may_wait_leaves_a_cell_alone_that_has_just_started():
-    kernel = Mock(activity="busy")
+    kernel = Mock(is_busy=True)
     assert asyncio.run(saving.save_all([kernel], 10, 0, may_wait=True)) == {"saved": [], "failed": [], "isBusy": True}
     assert kernel.mock_calls == []
+
+
+def test_only_a_kernel_that_has_run_code_can_fail_to_save(tmp_path, monkeypatch):
+    async def refuse(_kernel, _report):
+        return "only IPython kernels can save their variables"
+
+    monkeypatch.setattr(saving, "RUNTIME", tmp_path)
+    monkeypatch.setattr(saving, "_save", refuse)
+    flusher = Mock(flush=lambda: asyncio.ensure_future(asyncio.sleep(0)))
+    kernels = [Mock(id="used", has_run_code=True, flusher=flusher), Mock(id="unused", has_run_code=False, flusher=flusher)]
+    result = asyncio.run(saving.save_all(kernels, 10, 0))
+    assert (result["saved"], [failure["id"] for failure in result["failed"]]) == ([], ["used"])

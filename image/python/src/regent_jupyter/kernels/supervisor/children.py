@@ -39,6 +39,11 @@ class Children:
         ctypes.CDLL(None).prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0)
         asyncio.get_running_loop().add_signal_handler(signal.SIGCHLD, self._reap)
 
+    @property
+    def pids(self) -> list[int]:
+        """The running children, without the adopted ones."""
+        return list(self._children)
+
     async def start(self, command: list[str], start_new_session: bool = True, **options: Any) -> Child:
         """Takes the options of Popen. Uses a thread, because the share may hang."""
         self._starting += 1

@@ -65,6 +65,9 @@ class Kernel(Hosted):
         super().__init__(record, Backlog(USUAL_BYTES, MOST_BYTES, self._notice), on_change)
         self.is_ready = False
         self.has_used_debugger = False
+        # Whether a client has sent code to the present process, which may therefore have variables.
+        self.has_run_code = False
+        self._is_ipython = False
         self._launcher = launcher
         self._channels: Channels | None = None
         self._report: KillReport | None = None
@@ -97,6 +100,16 @@ class Kernel(Hosted):
     def is_working(self) -> bool:
         """Whether it starts, restores or saves its variables, or runs a cell or a widget's callback."""
         return not self.is_ready or bool(self._own_requests or self._blocking)
+
+    @property
+    def is_busy(self) -> bool:
+        """Whether it runs a cell or a widget's callback, or a cell waits for its start."""
+        is_cell_held = any(_object(parts[0]).get("msg_type") == "execute_request" for _, _, parts in self._held)
+        return bool(self._cells or self._blocking) or (is_cell_held and self.exit_code is None)
+
+    @property
+    def is_unsavable(self) -> bool:
+        return self.has_run_code and not self._is_ipython
 
     @override
     def state(self) -> Json:
@@ -165,6 +178,7 @@ class Kernel(Hosted):
             self._owners[request] = owner
         if kind == "execute_request":
             self._blocking.add(request)
+            self.has_run_code |= bool(_object(parts[3]).get("code"))
             if _is_hidden(parts):
                 self._hidden.add(request)
         self._channels.send(channel, parts)
@@ -231,7 +245,7 @@ class Kernel(Hosted):
         handshake = spawn(self._shake_hands())
         code = await exited
         handshake.cancel()
-        self.is_ready = False
+        self.is_ready = self.has_run_code = False
         await asyncio.sleep(LAST_MESSAGES_S)
         channels.close()
         self._channels, self._has_iopub, self.exit_code = None, False, code
@@ -266,7 +280,7 @@ class Kernel(Hosted):
     async def _shake_hands(self) -> None:
         """Waits for the kernel's first broadcast, and then sends the held inputs. Output from before that broadcast can be lost."""
         while True:
-            await self.request("kernel_info_request", {})
+            self._is_ipython = (await self.request("kernel_info_request", {})).get("implementation") == "ipython"
             if self._has_iopub:
                 break
             await asyncio.sleep(HANDSHAKE_RETRY_S)

@@ -33,12 +33,15 @@ class Outcome(NamedTuple):
 
 async def save_all(kernels: list[Kernel], timeout_s: float, extra_s: float, may_wait: bool = False) -> Json:
     """With `may_wait`, a cell that has started since the daemon's last poll is not interrupted."""
-    if may_wait and any(kernel.activity == "busy" for kernel in kernels):
+    if may_wait and any(kernel.is_busy for kernel in kernels):
         return {"saved": [], "failed": [], "isBusy": True}
+    # Read now, because a kernel may crash during its save.
+    used = {kernel for kernel in kernels if kernel.has_run_code}
     reports = {kernel: RUNTIME / f"save-{uuid.uuid4().hex}.json" for kernel in kernels}
     results = await asyncio.gather(*(_try_to_save(kernel, report, timeout_s, extra_s) for kernel, report in reports.items()))
     missing_bytes = _missing_bytes([report.with_suffix(".space") for report in reports.values()])
-    outcomes = {kernel.id: outcome for kernel, outcome in zip(kernels, results, strict=True)}
+    # A kernel that has run no code has nothing to lose, so its failure must not hold up the removal.
+    outcomes = {kernel.id: outcome for kernel, outcome in zip(kernels, results, strict=True) if kernel in used or not outcome.failure}
     unsaved = [{"id": key, "variables": names} for key, (failure, names) in outcomes.items() if names or (failure and names is not None)]
     return {
         "saved": [key for key, (failure, _) in outcomes.items() if failure is None],

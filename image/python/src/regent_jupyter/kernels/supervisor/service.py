@@ -38,7 +38,7 @@ class Service:
                 case "spare":
                     await self._keep_spare(link)
                 case "list":
-                    link.send(self._table.listing())
+                    link.send(self._table.work())
                 case "save":
                     extra_s, may_wait = request.get("extraS", 0), request.get("mayWait", False)
                     link.send(await save_all(self._table.kernels, request["timeoutS"], extra_s, may_wait))

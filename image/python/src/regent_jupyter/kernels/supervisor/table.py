@@ -29,6 +29,10 @@ def _replace(path: Path, text: str) -> None:
     os.replace(staged, path)
 
 
+def _describe(kernel: Kernel, is_busy: bool) -> Json:
+    return {"id": kernel.id, "notebook": next((session[1] for session in kernel.record["sessions"]), None), "busy": is_busy}
+
+
 async def _await_lease() -> None:
     while True:
         with suppress(OSError):
@@ -56,13 +60,18 @@ class Table:
         return [hosted for hosted in self.hosted.values() if isinstance(hosted, Kernel)]
 
     def listing(self) -> Json:
-        def describe(kernel: Kernel) -> Json:
-            notebook = next((session[1] for session in kernel.record["sessions"]), None)
-            return {"id": kernel.id, "notebook": notebook, "busy": kernel.activity == "busy"}
+        return {"kernels": [*(_describe(kernel, kernel.activity == "busy") for kernel in self.kernels), *self._runs()]}
 
-        # A run counts as a busy kernel, so that the planned removal of this container waits for it.
-        runs = [{"id": key, "notebook": run.order and f"job {run.order['job']}", "busy": True} for key, run in self.runs.active.items()]
-        return {"kernels": [*map(describe, self.kernels), *runs]}
+    def work(self) -> Json:
+        """What a planned removal of this container waits for, and the children by which programs.py finds the rest."""
+        kernels = [_describe(kernel, kernel.is_busy) | ({"isUnsavable": True} if kernel.is_unsavable else {}) for kernel in self.kernels]
+        terminals = {one.child.pid: one for one in self.hosted.values() if isinstance(one, Terminal) and one.child}
+        children = [(pid, f"terminal {terminals[pid].record['name']}" if pid in terminals else None) for pid in self._children.pids]
+        return {"kernels": [*kernels, *self._runs()], "pid": os.getpid(), "children": children}
+
+    def _runs(self) -> list[Json]:
+        """A run counts as a busy kernel."""
+        return [{"id": key, "notebook": run.order and f"job {run.order['job']}", "busy": True} for key, run in self.runs.active.items()]
 
     async def start(self, request: Json) -> None:
         """Starts a process, unless its id already has one."""
