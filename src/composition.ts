@@ -18,7 +18,7 @@ import {
 } from './actors/etcd.actors.ts';
 import { defineRecoveryActors } from './actors/etcd-recovery.actors.ts';
 import { defineJobActors, type JobHooks } from './actors/job.actors.ts';
-import { defineEvacuationActors, defineSendRosterActor, RosterVersions } from './actors/kernel.actors.ts';
+import { defineEvacuationActors, defineListRemovalCostsActor, defineSendRosterActor, RosterVersions } from './actors/kernel.actors.ts';
 import { defineLeaseActions, defineLeaseActors } from './actors/lease.actors.ts';
 import { defineWatchPressureActor } from './actors/load.actors.ts';
 import { defineMarkerActors } from './actors/marker.actors.ts';
@@ -165,6 +165,7 @@ export function composeCluster(ports: Ports, options: CompositionOptions) {
       roster: rosterMachine.provide({ actors: { sendRoster: defineSendRosterActor(shell, rosterVersions) } }),
       jobs: jobsMachine.provide({ actors: defineJobActors(jobs, store, pause, options) }),
       evacuation: evacuationMachine.provide({ actors: defineEvacuationActors(shell) }),
+      listRemovalCosts: defineListRemovalCostsActor(shell),
       rollout: rolloutMachine.provide({ actors: defineRolloutActors(store, shell) }),
       storage: storageMachine.provide({ actors: { probeStorage: defineProbeStorageActor(shell) } }),
       marker: markerMachine.provide({ actors: defineMarkerActors(shell, store, (ms, signal) => pause(stretch(ms), signal)) }),

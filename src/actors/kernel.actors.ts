@@ -1,6 +1,6 @@
 /** The effects that concern kernels: the roster, and the evacuation of a container. */
 import type { Roster, VersionedRoster } from '../domain/jupyter/kernel-lease.ts';
-import type { Kernel, SaveDeadline, SavedKernels } from '../domain/jupyter/kernels.ts';
+import { removalCost, type SaveDeadline, type SavedKernels, type Work } from '../domain/jupyter/kernels.ts';
 import type { ReachableNode } from '../domain/mesos/observations.ts';
 import type { ClusterStore } from '../ports/cluster-store.ts';
 import type { NodeShell } from '../ports/node-shell.ts';
@@ -41,9 +41,18 @@ export function defineSendRosterActor(shell: NodeShell, versions: RosterVersions
   });
 }
 
+/** Omits the containers that fail to answer. */
+export function defineListRemovalCostsActor(shell: NodeShell) {
+  return effect<Readonly<Record<string, number>>, { nodes: readonly ReachableNode[] }>(async ({ nodes }, signal) => {
+    const costOf = async (node: ReachableNode) => [node.taskId, removalCost(await shell.listKernels(node, signal))] as const;
+    const results = await Promise.allSettled(nodes.map(costOf));
+    return Object.fromEntries(results.flatMap((result) => (result.status === 'fulfilled' ? [result.value] : [])));
+  });
+}
+
 export function defineEvacuationActors(shell: NodeShell) {
   return {
-    listKernels: effect<readonly Kernel[], { node: ReachableNode }>(({ node }, signal) => shell.listKernels(node, signal)),
+    listKernels: effect<readonly Work[], { node: ReachableNode }>(({ node }, signal) => shell.listKernels(node, signal)),
     saveKernels: effect<SavedKernels, { node: ReachableNode; deadline: SaveDeadline }>(({ node, deadline }, signal) =>
       shell.saveKernels(node, deadline, signal),
     ),

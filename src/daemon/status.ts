@@ -23,6 +23,7 @@ export function statusOf(daemon: DaemonContext): ClusterStatus {
   const evacuation = snapshot.children.evacuation?.getSnapshot();
   const isSaving = evacuation?.hasTag('saving') === true;
   const missingMib = evacuation === undefined ? null : awaitedMibOf(evacuation.context);
+  const timeoutMs = kernelWaitMs(snapshot.context);
   const quorumLoss = shownQuorumLoss(snapshot);
   const standby = daemon.store.standby();
   const mesosRefusal = snapshot.children.mesosSession?.getSnapshot().context.refusal ?? null;
@@ -61,7 +62,7 @@ export function statusOf(daemon: DaemonContext): ClusterStatus {
           taskId: removal.taskId,
           cause: removal.cause,
           kernels: busyKernels,
-          timeoutMs: kernelWaitMs(snapshot.context),
+          ...(timeoutMs !== null && { timeoutMs }),
           ...(isSaving && { isSaving }),
           ...(missingMib !== null && { missingMib }),
         },

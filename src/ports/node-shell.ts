@@ -1,7 +1,7 @@
 import type { MarkerReading } from '../domain/containers/share-marker.ts';
 import type { EtcdLimits } from '../domain/etcd/etcd-limits.ts';
 import type { VersionedRoster } from '../domain/jupyter/kernel-lease.ts';
-import type { Kernel, SaveDeadline, SavedKernels } from '../domain/jupyter/kernels.ts';
+import type { Kernel, SaveDeadline, SavedKernels, Work } from '../domain/jupyter/kernels.ts';
 import type { EtcdUsage } from '../domain/etcd/quorum-recovery.ts';
 import type { LocalState } from '../domain/etcd/recovery-plan.ts';
 import type { EtcdSeed, Snapshot } from '../domain/etcd/snapshots.ts';
@@ -114,8 +114,8 @@ export interface NodeShell {
   startJupyter(node: Node, signal: AbortSignal, roster?: VersionedRoster): Promise<void>;
   /** Updates the serving Jupyter's roster. An image of an earlier release does not support it. */
   sendRoster(node: Node, roster: VersionedRoster, signal: AbortSignal): Promise<'accepted' | 'unsupported'>;
-  /** Lists the container's kernels; none for an image of an earlier release. */
-  listKernels(node: Node, signal: AbortSignal): Promise<readonly Kernel[]>;
+  /** Lists the container's kernels, jobs and programs; none for an image of an earlier release. */
+  listKernels(node: Node, signal: AbortSignal): Promise<readonly Work[]>;
   /** Interrupts the busy kernels, and has all kernels save their variables for their replacements. */
   saveKernels(node: Node, deadline: SaveDeadline, signal: AbortSignal): Promise<SavedKernels>;
   /** Kills the container's kernels and terminals. */

@@ -2,7 +2,7 @@
 import { RegentError, errorMessageOf } from '../domain/errors.ts';
 import { deposedError } from '../domain/fence.ts';
 import { isNewerVersion, type RosterVersion, type VersionedRoster } from '../domain/jupyter/kernel-lease.ts';
-import type { Kernel } from '../domain/jupyter/kernels.ts';
+import type { Work } from '../domain/jupyter/kernels.ts';
 import type { LeaseProof } from '../domain/jupyter/lease-proof.ts';
 import { servingLeasePollMs, servingLeaseMs, servesUntilMs } from '../domain/jupyter/serving-lease.ts';
 import type { Snapshot } from '../domain/etcd/snapshots.ts';
@@ -46,6 +46,8 @@ export interface SimContainer {
   roster: VersionedRoster | null;
   epoch: RosterVersion | null;
   kernels: readonly SimKernel[];
+  /** The labels of the programs in its terminals and SSH logins. */
+  programs: readonly string[];
   /** The keys of the jobs' runs that have a process. */
   runs: readonly string[];
   /** Whether its etcd was ever started. */
@@ -86,9 +88,15 @@ export interface ContainerRules {
   readonly kernelsSaved?: (container: SimContainer) => void;
 }
 
-const kernelsOf = ({ kernels }: SimContainer, runs: readonly string[] = []): readonly Kernel[] => [
-  ...kernels.map(({ id, busyUntilMs }) => ({ id, notebook: `${id}.ipynb`, busy: busyUntilMs !== null })),
-  ...runs.map((id) => ({ id, notebook: 'a job', busy: true })),
+const kernelsOf = ({ kernels }: SimContainer): readonly Work[] =>
+  kernels.map(({ id, busyUntilMs }) => ({ id, notebook: `${id}.ipynb`, busy: busyUntilMs !== null }));
+
+const workOf = (container: SimContainer, listsRuns: boolean): readonly Work[] => [
+  ...kernelsOf(container).map((each, k) =>
+    container.kernels[k]?.saveFault === 'language' ? { ...each, isUnsavable: true as const } : each,
+  ),
+  ...(listsRuns ? container.runs : []).map((id) => ({ id, notebook: 'a job', busy: true })),
+  ...container.programs.map((id) => ({ id, notebook: id, busy: true, isProgram: true as const })),
 ];
 
 const brokenJupyter = "ModuleNotFoundError: No module named 'jupyterlab'";
@@ -204,6 +212,7 @@ export class SimContainers {
       roster: null,
       epoch: null,
       kernels: [],
+      programs: [],
       runs: [],
       isMember: false,
       etcdRestarts: 0,
@@ -438,13 +447,14 @@ export class SimContainers {
           if (container.jupyter === 'up') this.#takeRoster(container, roster);
           return 'accepted' as const;
         }),
-      listKernels: (node, signal) =>
-        run(node, signal, [20, 100], (container) => kernelsOf(container, this.listsRuns ? container.runs : [])),
-      saveKernels: (node, _deadline, signal) =>
+      listKernels: (node, signal) => run(node, signal, [20, 100], (container) => workOf(container, this.listsRuns)),
+      saveKernels: (node, { mayWait = false }, signal) =>
         run(node, signal, [100, 900], (container) => {
           if (!this.share.isThere(container.agentId)) throw new RegentError('REGENT_NODE_FAILED', 'the shared storage does not answer');
+          if (mayWait && workOf(container, this.listsRuns).some(({ busy }) => busy)) return { saved: [], failed: [], isBusy: true };
           this.#rules.kernelsSaved?.(container);
-          return { saved: container.kernels.map(({ id }) => id), failed: [] };
+          const failed = container.kernels.flatMap(({ id, saveFault }) => (saveFault === undefined ? [] : { id, reason: saveFault }));
+          return { saved: container.kernels.flatMap(({ id, saveFault }) => (saveFault === undefined ? id : [])), failed };
         }),
       endKernels: (node, signal) => run(node, signal, [20, 100], (container) => void (container.kernels = [])),
       checkJupyter: (node, signal) =>

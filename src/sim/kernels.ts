@@ -14,6 +14,8 @@ export interface SimKernel {
   cells: number;
   /** When the running cell finishes; `null` while the kernel is idle. */
   busyUntilMs: number | null;
+  /** Why its save fails altogether: it is not an IPython kernel, or the save raises an error. */
+  saveFault?: 'language' | 'error' | undefined;
 }
 
 /** A kernel's record in the share. */
@@ -79,7 +81,7 @@ export class SimKernels {
   save(host: SimContainer): void {
     for (const kernel of host.kernels) {
       kernel.busyUntilMs = null;
-      if (this.#records.get(kernel.id)?.taskId === host.taskId)
+      if (kernel.saveFault === undefined && this.#records.get(kernel.id)?.taskId === host.taskId)
         this.#records.set(kernel.id, { taskId: host.taskId, savedCells: kernel.cells });
     }
   }

@@ -186,6 +186,14 @@ export class SimMesos {
     this.#allocator.rescindOf(agent);
   }
 
+  /** Starts the window of the agent's scheduled maintenance. */
+  startMaintenance(agent: SimAgent): void {
+    for (const framework of this.#frameworks.values())
+      for (const [offerId, asked] of framework.inverseOffers)
+        if (asked === agent)
+          this.#streams.tell(framework, { type: 'mesos.inverseOffers', offers: [{ offerId, agentId: agent.agentId, hasStarted: true }] });
+  }
+
   /** `MARK_AGENT_GONE` for an agent whose process is down: the master forgets its tasks, and the containers keep running. */
   markGone(agentId: string): void {
     const agent = this.agents.get(agentId);

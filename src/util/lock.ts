@@ -69,7 +69,7 @@ function open(path: string): number {
 /** Locks an open file with flock(1). The lock belongs to the open file description, so it outlives the child process. */
 export function flock(file: number, waitMs: number): Promise<boolean> {
   return new Promise((resolve, reject) => {
-    const child = spawn('flock', ['--exclusive', '--wait', (waitMs / 1_000).toFixed(3), '3'], {
+    const child = spawn('flock', ['--exclusive', ...(waitMs === Infinity ? [] : ['--wait', (waitMs / 1_000).toFixed(3)]), '3'], {
       stdio: ['ignore', 'ignore', 'ignore', file],
       env: programEnvironment(),
     });

@@ -39,8 +39,10 @@ export function toSubscriptionEvents(message: SchedulerEvent): readonly Subscrip
 }
 
 /** Converts an inverse offer to an event. One without an agent is ignored, because it identifies none of Regent's containers. */
-export function toInverseOffer({ id, agent_id }: InverseOffer): readonly SubscriptionEvent[] {
-  return agent_id === undefined ? [] : [{ type: 'mesos.inverseOffers', offers: [{ offerId: id.value, agentId: agent_id.value }] }];
+export function toInverseOffer({ id, agent_id }: InverseOffer, hasStarted: boolean): readonly SubscriptionEvent[] {
+  return agent_id === undefined
+    ? []
+    : [{ type: 'mesos.inverseOffers', offers: [{ offerId: id.value, agentId: agent_id.value, ...(hasStarted && { hasStarted }) }] }];
 }
 
 function toOffer({ id, agent_id, hostname, resources = [], attributes = [], unavailability }: Offer): PlacementOffer {

@@ -17,14 +17,16 @@ export interface InverseOfferScheduler {
   forget(): void;
 }
 
-/** @param announce called once for each inverse offer when its maintenance is near, unless it was rescinded */
-export function deferInverseOffers(announce: (offer: InverseOffer) => void): InverseOfferScheduler {
+/** @param announce called for each inverse offer when its maintenance is near, and again when that starts, unless it was rescinded */
+export function deferInverseOffers(announce: (offer: InverseOffer, hasStarted: boolean) => void): InverseOfferScheduler {
   const waiting = new Map<string, NodeJS.Timeout>();
-  const consider = (offer: InverseOffer): void => {
-    const stayMs = msUntilEvacuation(offer.unavailability, Date.now());
+  const consider = (offer: InverseOffer, hasStarted = false): void => {
+    const leftMs = msUntilEvacuation(offer.unavailability, Date.now()) + (hasStarted ? leaveBeforeMs : 0);
     waiting.delete(offer.id.value);
-    if (stayMs <= 0) announce(offer);
-    else waiting.set(offer.id.value, setTimeout(() => consider(offer), Math.min(stayMs, maxTimerMs)).unref());
+    if (leftMs > 0)
+      return void waiting.set(offer.id.value, setTimeout(() => consider(offer, hasStarted), Math.min(leftMs, maxTimerMs)).unref());
+    announce(offer, hasStarted);
+    if (!hasStarted) consider(offer, true);
   };
   return {
     hear({ inverse_offers, rescind_inverse_offer: rescinded }) {

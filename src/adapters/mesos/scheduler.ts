@@ -37,7 +37,7 @@ export function createMesosScheduler(options: MesosClientOptions): MesosSchedule
 
   return {
     subscribe({ frameworkId }, onEvent) {
-      const announcer = deferInverseOffers((offer) => toInverseOffer(offer).forEach(onEvent));
+      const announcer = deferInverseOffers((offer, hasStarted) => toInverseOffer(offer, hasStarted).forEach(onEvent));
       const subscription = client.subscribe({ frameworkId }, (news) => {
         switch (news.type) {
           case 'masterFound':

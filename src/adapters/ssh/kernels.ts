@@ -1,6 +1,6 @@
 /** Commands for a container's kernel supervisor. The notebook user controls its output. */
 import { RegentError } from '../../domain/errors.ts';
-import type { Kernel, SavedKernels, UnsavedVariable } from '../../domain/jupyter/kernels.ts';
+import type { SavedKernels, UnsavedVariable, Work } from '../../domain/jupyter/kernels.ts';
 import type { Node, NodeShell } from '../../ports/node-shell.ts';
 import { printable } from './output.ts';
 import type { ConnectionPool } from './pool.ts';
@@ -20,12 +20,18 @@ function entriesOf(list: unknown): readonly (Entry & { readonly id: string })[] 
 }
 
 /** `null` if the text is not a list of kernels. */
-export function parseKernels(text: string): readonly Kernel[] | null {
+export function parseKernels(text: string): readonly Work[] | null {
   try {
-    return entriesOf((JSON.parse(text) as Entry)['kernels']).map(({ id, notebook, busy }) => ({
+    const listed = (JSON.parse(text) as Entry)['kernels'] as readonly (Entry | null)[];
+    // A truncated list must keep what a removal waits for.
+    const isAwaited = (entry: Entry | null): number => Number(entry?.['busy'] === true || entry?.['isUnsavable'] === true);
+    const ordered = listed.length > maxKernels ? listed.toSorted((a, b) => isAwaited(b) - isAwaited(a)) : listed;
+    return entriesOf(ordered).map(({ id, notebook, busy, isProgram, isUnsavable }) => ({
       id,
       notebook: typeof notebook === 'string' && notebook !== '' ? printable(notebook) : null,
       busy: busy === true,
+      ...(isProgram === true && { isProgram }),
+      ...(isUnsavable === true && { isUnsavable }),
     }));
   } catch {
     return null;

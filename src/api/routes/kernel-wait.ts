@@ -6,6 +6,6 @@ export const kernelWaitMs = s.optional(
     type: 'integer',
     minimum: 0,
     maximum: maxKernelWaitMs,
-    description: 'How long the removal of a container waits for its busy kernels',
+    description: 'How long the removal of a container waits for its work before it ends it. By default there is no limit',
   }),
 );

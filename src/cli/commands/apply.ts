@@ -8,7 +8,7 @@ import type { Cluster } from '../../targets/target.ts';
 import { exitOnInterrupt } from '../../util/interrupted.ts';
 import { kernelWaitOf } from '../../targets/operations/kernel-wait.ts';
 import { warn, printResult, type Output } from '../../util/output.ts';
-import { describePlan, followRollout, rollOut } from '../../targets/operations/rollout.ts';
+import { describePlan, followRollout, limitRolloutWait, rollOut } from '../../targets/operations/rollout.ts';
 import { flagsWhere } from '../../domain/settings/effects.ts';
 import { givenFlag } from '../../targets/operations/change-request.ts';
 
@@ -38,6 +38,7 @@ async function abort({ name, api }: Cluster, options: ApplyOptions, output: Outp
   if (givenFlag(options, ['dry-run', 'unset', ...settings]) !== undefined)
     throw new UsageError('--abort cannot be combined with a setting or --dry-run');
   const { rolloutId } = await api.call(abortRollout, undefined);
+  await limitRolloutWait(api, kernelWaitOf(options));
   const rollout = await followRollout(api, rolloutId, output);
   const isRolledBack = rollout.phase === 'rolledBack';
   const text = isRolledBack ? 'Rolled back.' : 'The rollout completed before it could be aborted.';

@@ -76,9 +76,12 @@ export function withTimeout(command: Command, fallback?: string): Command {
   return command.option('--timeout <DURATION>', 'stop waiting after this long, such as 90s; the operation continues', fallback);
 }
 
-/** Adds `--timeout`, the wait for busy kernels, to a command that removes containers. */
+/** Adds `--timeout`, the limit of the wait for work, to a command that removes containers. */
 export function withKernelTimeout(command: Command, also = ''): Command {
-  return command.option('--timeout <DURATION>', `wait this long for a container's busy kernels, then interrupt them (default: 10m)${also}`);
+  return command.option(
+    '--timeout <DURATION>',
+    `wait this long for a container's cells, jobs and programs, then end them (default: no limit)${also}`,
+  );
 }
 
 export function common(command: Command): Command {

@@ -20,7 +20,10 @@ export function addServerCommands(program: Command, act: Act): void {
     .option('--yes', 'do not ask; without a terminal, needed to remove a host')
     .option('--force', 'restart services even while other hosts are unhealthy')
     .option('--skip-share-test', 'do not test the file system that storage names')
-    .option('--timeout <DURATION>', 'how long a step may wait without progress (default: 5m), and for busy kernels (default: 10m)')
+    .option(
+      '--timeout <DURATION>',
+      'how long a step may wait without progress (default: 5m), and for work before ending it (default: no limit)',
+    )
     .addHelpText('after', '\nExample:\n  ./regent deploy cluster.yaml')
     .action(movingKernels(act)(async () => (await import('../commands/deploy.ts')).deploy));
 

@@ -83,6 +83,7 @@ export function watchCluster(daemon: DaemonContext, survey?: SurveyHosts): (outb
       cluster: {
         quorum: findings.quorumFinding(status),
         repair: lasting('repair', findings.repairFinding(status), repairMs),
+        rebalance: lasting('rebalance', findings.rebalanceFinding(status)),
         mesos: lasting('mesos', findings.mesosFinding(status)),
         storage: lasting('storage', findings.storageFinding(facts.storage)),
         scheduler: lasting('scheduler', findings.schedulerFinding(status)),

@@ -42,7 +42,9 @@ export function planChange(change: Change, cluster: RunningCluster): ChangePlan 
       next: 'Choose more memory, or delete keys and wait for the compaction.',
     });
   const warnings = [
-    ...(replace.length > 0 ? ['terminals stop, and kernels restart with their variables once they are idle'] : []),
+    ...(replace.length > 0
+      ? ['each container is replaced once its cells, jobs and programs have ended; idle terminals stop, and kernels restart']
+      : []),
     ...((from.egress === 'direct') === (to.egress === 'direct')
       ? []
       : ['running kernels and terminals keep their proxy variables until they restart']),

@@ -1,5 +1,10 @@
 import { isKernelWaitMs, type KernelPlacement, type PlannedCause } from '../jupyter/kernels.ts';
 
+/** The command that a timeout belongs to. Each agent's drain has its own, so that it ends no work on another agent. */
+type WaitKey = PlannedCause | `drain ${string}`;
+
+export const drainKey = (hostname: string): WaitKey => `drain ${hostname}`;
+
 /** The operator commands that stay in effect until they are reverted. They are stored, so that the next daemon applies them too. */
 export interface StoredCommands {
   /** While paused, Regent makes no changes or repairs, and running containers keep running. */
@@ -12,8 +17,8 @@ export interface StoredCommands {
   readonly logLevel?: string;
   /** Overrides the `kernels` setting. */
   readonly kernels?: KernelPlacement;
-  /** How long a planned removal waits for busy kernels, by cause. Set only if the latest command of that kind specified it. */
-  readonly kernelWaitsMs?: Readonly<Partial<Record<PlannedCause, number>>>;
+  /** How long a planned removal waits for work. Set only if the latest such command specified it; otherwise there is no limit. */
+  readonly kernelWaitsMs?: Readonly<Partial<Record<WaitKey, number>>>;
   /** Overrides the `egress` setting. */
   readonly egress?: string;
 }
@@ -66,18 +71,14 @@ export function drain(commands: StoredCommands, hostname: string): StoredCommand
 }
 
 /**
- * Returns the commands with a new timeout for busy kernels.
- * @param waitMs `undefined` restores the default
+ * Returns the commands with a new timeout for work.
+ * @param waitMs `undefined` removes the limit
  */
-export function withKernelWait(
-  { kernelWaitsMs, ...commands }: StoredCommands,
-  cause: PlannedCause,
-  waitMs: number | undefined,
-): StoredCommands {
-  const waits = Object.entries({ ...kernelWaitsMs, [cause]: waitMs }).filter(([, ms]) => ms !== undefined);
+export function withKernelWait({ kernelWaitsMs, ...commands }: StoredCommands, key: WaitKey, waitMs: number | undefined): StoredCommands {
+  const waits = Object.entries({ ...kernelWaitsMs, [key]: waitMs }).filter(([, ms]) => ms !== undefined);
   return waits.length === 0 ? commands : { ...commands, kernelWaitsMs: Object.fromEntries(waits) };
 }
 
 export function undrain(commands: StoredCommands, hostname: string): StoredCommands {
-  return { ...commands, drained: commands.drained.filter((each) => each !== hostname) };
+  return withKernelWait({ ...commands, drained: commands.drained.filter((each) => each !== hostname) }, drainKey(hostname), undefined);
 }

@@ -1,5 +1,5 @@
 /** Kernels in containers that are removed on purpose, and the roster of the containers that may run kernels. */
-import { describeKernel, describeKernels, describeMissingSpace } from '../jupyter/kernels.ts';
+import { describeKernel, describeKernels, describeMissingSpace, describeWaiting } from '../jupyter/kernels.ts';
 import { defineEvent, task, taskAndReason } from './define.ts';
 
 const taskAndKernels = { ...task, kernels: 'strings' } as const;
@@ -7,19 +7,20 @@ const taskAndKernels = { ...task, kernels: 'strings' } as const;
 export const kernelEvents = {
   'kernel.awaited': defineEvent(
     'info',
-    { ...taskAndKernels, timeoutSeconds: 'number' },
-    (f) => `waiting up to ${f.timeoutSeconds} s for busy kernels in ${f.taskId}: ${describeKernels(f.kernels)}`,
+    { ...taskAndKernels, timeoutSeconds: 'number?' },
+    (f) => `${describeWaiting(f.timeoutSeconds)} for work in ${f.taskId}: ${describeKernels(f.kernels)}`,
   ),
   'kernel.space_awaited': defineEvent(
     'warning',
-    { ...taskAndKernels, missingMib: 'number', timeoutSeconds: 'number' },
+    { ...taskAndKernels, missingMib: 'number', timeoutSeconds: 'number?' },
     (f) =>
-      `waiting up to ${f.timeoutSeconds} s for ${describeMissingSpace(f.missingMib)}, to save ${describeKernels(f.kernels)} in ${f.taskId}`,
+      `${describeWaiting(f.timeoutSeconds)} for ${describeMissingSpace(f.missingMib)}, ` +
+      `to save ${describeKernels(f.kernels)} in ${f.taskId}`,
   ),
   'kernel.interrupted': defineEvent(
     'warning',
     taskAndKernels,
-    (f) => `interrupting the kernels in ${f.taskId} that are still busy: ${describeKernels(f.kernels)}`,
+    (f) => `interrupting the work in ${f.taskId}: ${describeKernels(f.kernels)}`,
   ),
   'kernel.saved': defineEvent('info', taskAndKernels, (f) => `saved the variables of ${describeKernels(f.kernels)} in ${f.taskId}`),
   'kernel.save_failed': defineEvent('warning', taskAndReason, (f) => `cannot save variables in ${f.taskId}: ${f.reason}`),

@@ -12,6 +12,14 @@ export interface Kernel {
   readonly busy: boolean;
 }
 
+/** What the planned removal of a container may wait for: a kernel, the run of a job, or a user's program. */
+export interface Work extends Kernel {
+  /** A program in a terminal, in an SSH login or in the background. `notebook` describes it. An image before 0.9.0 lists none. */
+  readonly isProgram?: true;
+  /** It has run code, and cannot save variables, because it is not an IPython kernel. */
+  readonly isUnsavable?: true;
+}
+
 export interface UnsavedVariable {
   /** `*` if the kernel could not name its variables. */
   readonly name: string;
@@ -39,19 +47,20 @@ export interface SavedKernels {
   readonly unsaved?: readonly { readonly id: string; readonly variables: readonly UnsavedVariable[] }[];
   /** An estimate of the space that these need beyond what the share has. An image before 0.8.0 gives none. */
   readonly missingBytes?: number;
-  /** Nothing was saved, because of `mayWait`. */
+  /** Work has started since the last poll, so the save must be repeated. Only with `mayWait`. */
   readonly isBusy?: boolean;
 }
 
 export type PlannedCause = Exclude<RemovalCause, 'failure'>;
 
-/** The planned removal of a container that waits for its busy kernels. */
+/** The planned removal of a container that waits for its work. */
 export interface KernelWait {
   readonly taskId: string;
   readonly cause: PlannedCause;
-  /** As `labelOf` names them. */
+  /** The labels of the kernels, jobs and programs. */
   readonly kernels: readonly string[];
-  readonly timeoutMs: number;
+  /** Absent if the wait has no time limit. */
+  readonly timeoutMs?: number;
   /** Present while the kernels save their variables. */
   readonly isSaving?: boolean;
   /** Present while their variables do not fit on the share; 0 if the amount is unknown. */
@@ -69,6 +78,20 @@ export function isKernelWaitMs(value: unknown): value is number {
 
 export const labelOf = ({ id, notebook }: Kernel): string => notebook ?? `kernel ${id}`;
 
+/** The label of a kernel that holds up a removal until it is saved or shut down. */
+export const unsavedLabel = (label: string): string => `${describeKernel(label)} (its variables cannot be saved)`;
+
+/** The labels of the work that a removal would end. */
+export const awaitedWork = (work: readonly Work[]): readonly string[] =>
+  work.flatMap((each) => (each.busy ? labelOf(each) : each.isUnsavable === true ? unsavedLabel(labelOf(each)) : []));
+
+/** How much the removal of a container disturbs its users: 0 without kernels, 1 if all can move with their variables, and 2 with work. */
+export const removalCost = (work: readonly Work[]): number => (awaitedWork(work).length > 0 ? 2 : Math.min(work.length, 1));
+
+/** Begins the message about a wait. @param timeoutSeconds `null` for no limit */
+export const describeWaiting = (timeoutSeconds: number | null): string =>
+  timeoutSeconds === null ? 'waiting' : `waiting up to ${timeoutSeconds} s`;
+
 /** Shortens a label for a message. VS Code gives a local notebook's session a path with two UUIDs. */
 export const describeKernel = (label: string): string => label.replace(/-jvsc-[0-9a-f-]{36,73}\.ipynb$/, '.ipynb (VS Code)');
 
@@ -81,6 +104,12 @@ export function lostVariablesOf({ failed, unsaved = [] }: SavedKernels, kernels:
   const unnamed = failed.map(({ id, reason }) => ({ id, variables: [{ name: '*', reason }] }));
   const byKernel = new Map([...unnamed, ...unsaved].map(({ id, variables }) => [id, variables]));
   return [...byKernel].flatMap(([id, variables]) => variables.map((variable) => ({ kernel: labelIn(kernels, id), ...variable })));
+}
+
+/** The labels of the kernels that have variables, and whose save has failed altogether. */
+export function failedKernelsOf(result: SavedKernels, kernels: readonly Kernel[]): readonly string[] {
+  const losing = new Set(lostVariablesOf(result, kernels).map(({ kernel }) => kernel));
+  return result.failed.map(({ id }) => labelIn(kernels, id)).filter((label) => losing.has(label));
 }
 
 /** Matches the text, so that it also holds for the kernels that an upgrade moves. What an earlier move has lost is "not restored". */

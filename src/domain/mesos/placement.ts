@@ -15,6 +15,8 @@ export interface PlacementOffer {
 export interface InverseOffer {
   readonly offerId: string;
   readonly agentId: string;
+  /** Set once the maintenance window has started. */
+  readonly hasStarted?: true;
 }
 
 export interface Need {

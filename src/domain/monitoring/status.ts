@@ -47,7 +47,7 @@ export interface ClusterStatus {
   readonly applied?: AppliedSettings;
   /** The latest rollout, if there was one. */
   readonly rollout?: RolloutStatus;
-  /** Present while the planned removal of a container waits for busy kernels or saves their variables. */
+  /** Present while the planned removal of a container waits for its work or saves variables. */
   readonly kernelWait?: KernelWait;
   readonly electionTimes: ElectionTimes;
   /** The snapshots of the cluster etcd, newest first; empty until they have been listed. */

@@ -1,7 +1,9 @@
 /** What is worth a notification, and its wording. */
 import { countedRuns, isFailure, reportPathOf, verdictOf } from '../jobs/health.ts';
 import { formatInstant, type Job, type JobRun } from '../jobs/job.ts';
+import { describeKernels } from '../jupyter/kernels.ts';
 import { refusalAdvice } from '../mesos/refusals.ts';
+import { toleratedLosses } from '../mesos/spreading.ts';
 import { minFreeMib } from '../monitoring/host-health.ts';
 import { isOperational, isSubscribed, type ClusterStatus } from '../monitoring/status.ts';
 import type { Finding, Notice } from './outbox.ts';
@@ -55,6 +57,18 @@ export function repairFinding(status: ClusterStatus): Finding {
   return {
     problem: { code: 'cluster.degraded', title: 'The cluster has not repaired itself', detail: status.waitingFor.join('; '), advice },
   };
+}
+
+/** Announces that rebalancing is going to end work, while its owner can still save it. */
+export function rebalanceFinding({ kernelWait, containers, size, whole }: ClusterStatus): Finding {
+  if (kernelWait?.cause === 'rebalance' && kernelWait.timeoutMs !== undefined) {
+    const name = containers.find(({ taskId }) => taskId === kernelWait.taskId)?.name ?? kernelWait.taskId;
+    const title = `Rebalancing waits for work on ${name}, and ends it within ${Math.ceil(kernelWait.timeoutMs / 3_600_000)} h`;
+    const next = 'Let the work finish, or save its results and stop it.';
+    return { problem: { code: 'rebalance.waiting', title, detail: describeKernels(kernelWait.kernels), advice: next } };
+  }
+  const isTolerant = [...Map.groupBy(containers, ({ agent }) => agent).values()].every(({ length }) => length <= toleratedLosses(size));
+  return whole && isTolerant ? recovered('rebalance', 'The cluster tolerates the loss of any agent again') : {};
 }
 
 export function mesosFinding({ mesosRefusal: detail, state }: Pick<ClusterStatus, 'mesosRefusal' | 'state'>): Finding {

@@ -107,7 +107,6 @@ export const deploymentMachine = setup({
     vacatingHosts: {
       meta: waiting('the storage to heal and the containers to move', 'Check `./regent status`.'),
       invoke: { ...step, id: 'vacateHosts', src: 'vacateHosts', onDone: 'recordingStage' },
-      after: longDeadline,
     },
     recordingStage: {
       meta: waiting('every host to store the record', seeSsh),
@@ -165,7 +164,6 @@ export const deploymentMachine = setup({
         src: 'awaitJupyter',
         onDone: [{ guard: 'hasNextStage', target: 'vacatingHosts', actions: 'nextStage' }, { target: 'deployed' }],
       },
-      after: longDeadline,
     },
     deployed: { tags: 'deployed', meta: stable(), type: 'final' },
     declined: { meta: stable(), type: 'final' },

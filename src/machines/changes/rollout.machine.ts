@@ -53,8 +53,8 @@ export const rolloutMachine = rollout.createMachine({
     },
     retryingSave: retryState('saving', savingLabel),
     awaitingKernels: {
-      meta: waiting('the running cells in a container to finish', advice.shortenWait),
-      description: 'Waiting for busy kernels does not count against the deadline.',
+      meta: waiting('the work in a container to end', advice.shortenWait),
+      description: 'Waiting for work does not count against the deadline.',
       always: { guard: not('isAwaitingKernels'), target: 'active' },
     },
     active: {

@@ -63,6 +63,8 @@ export interface Removal {
   readonly taskId: string;
   readonly cause: PlannedCause;
   readonly why: string;
+  /** Set for a rebalancing move without which the loss of one agent would cost the quorum. */
+  readonly restoresTolerance?: true;
 }
 
 export interface ClusterContext {
@@ -118,11 +120,13 @@ export interface ClusterContext {
   rollout: Rollout | undefined;
   /** The container that the rollout wants replaced. */
   retiring: string | null;
-  /** The planned removal in progress. `busyKernels` holds the labels of the kernels that it waits for. */
+  /** The planned removal in progress. `busyKernels` holds the labels of the work that it waits for. */
   removal: Removal | null;
   busyKernels: readonly string[];
-  /** How long the next rebalancing move waits for busy kernels, if an operator asked for it. */
+  /** How long the next rebalancing move waits for work, if an operator has set a limit. */
   rebalanceWaitMs: number | null;
+  /** The `removalCost` of the containers that rebalancing may move, by task id. */
+  removalCosts: Readonly<Record<string, number>>;
   /** The roster that was last sent to the child actors. */
   roster: Roster | null;
   /** The snapshots of the cluster etcd, newest first. */
@@ -228,6 +232,7 @@ export function initialContext(input: ClusterInput): ClusterContext {
     removal: null,
     busyKernels: [],
     rebalanceWaitMs: null,
+    removalCosts: {},
     roster: null,
     snapshots: [],
   };

@@ -13,7 +13,9 @@ import { createEvent } from '../../domain/events/catalog.ts';
 import { penaltyOf } from '../../domain/mesos/launch-failures.ts';
 import { fits, type InverseOffer, type PlacementOffer } from '../../domain/mesos/placement.ts';
 import { isActive, replacementOrder } from '../../domain/changes/rollout.ts';
-import { hasSharedAgent, nextMove, type Move } from '../../domain/mesos/spreading.ts';
+import { drainKey } from '../../domain/changes/operator-commands.ts';
+import type { ReachableNode } from '../../domain/mesos/observations.ts';
+import { hasSharedAgent, movableContainers, nextMove, type Move } from '../../domain/mesos/spreading.ts';
 import { limits } from '../shared/limits.ts';
 import { required } from '../shared/params.ts';
 import { reported } from '../shared/report.ts';
@@ -118,11 +120,20 @@ function isEveryAgentLeaving({ reports, leaving, size }: ClusterContext): boolea
   return all.length === size && all.every(({ agentId }) => leaving.some((offer) => offer.agentId === agentId));
 }
 
-/** The containers in surplus slots or on agents being drained. The highest slot comes first, because slot numbers must have no gaps. */
+/** The containers in surplus slots or on agents being drained. Among equally urgent ones, the highest slot comes first. */
 function leavingContainers(context: ClusterContext): readonly ContainerReport[] {
   return Object.values(context.reports)
     .filter((report) => report.slot >= wantedSize(context) || isBeingDrained(context, report))
-    .toSorted((a, b) => b.slot - a.slot);
+    .toSorted((a, b) => urgencyOf(context, b) - urgencyOf(context, a) || b.slot - a.slot);
+}
+
+/**
+ * A maintenance window starts on time, so it must not queue behind a wait without a limit. Surplus slots keep their order, because slot
+ * numbers must have no gaps.
+ */
+function urgencyOf(context: ClusterContext, report: ContainerReport): number {
+  if (report.slot >= wantedSize(context)) return 0;
+  return hasWindowStarted(context.leaving, report) ? 2 : Number(context.leaving.some(({ agentId }) => agentId === report.agentId));
 }
 
 /** Whether an operator drains the agent, or Mesos wants it back for maintenance. */
@@ -144,8 +155,8 @@ export function avoidedByKernels(context: ClusterContext): readonly string[] {
 }
 
 /**
- * Whether the planned removal should still happen. It is cancelled if its command is undone or another container fails. An election alone
- * does not cancel it, so the wait for kernels does not restart.
+ * Whether the planned removal should still happen. It is cancelled if its command is undone, another container fails, or another removal
+ * is more urgent. An election alone does not cancel it, so the wait for kernels does not restart.
  */
 export function isRemovalDue(context: ClusterContext): boolean {
   const { removal, reports, leader, rollout } = context;
@@ -154,17 +165,42 @@ export function isRemovalDue(context: ClusterContext): boolean {
   const leaving = leavingContainers(context);
   if (removal.cause === 'rebalance') return leaving.length === 0 && !isActive(rollout) && hasSharedAgent(reports);
   if (removal.cause === 'rollout') return leaving.length === 0 && outdatedContainers(context).includes(removal.taskId);
-  return leaving.some(({ taskId }) => taskId === removal.taskId) && !isEveryAgentLeaving(context);
+  const own = leaving.find(({ taskId }) => taskId === removal.taskId);
+  // The leader can leave only if a container stays to take over.
+  const others = leaving.filter(({ taskId }) => taskId !== leader?.taskId || leaving.length < context.size);
+  return (
+    own !== undefined && others.every((other) => urgencyOf(context, other) <= urgencyOf(context, own)) && !isEveryAgentLeaving(context)
+  );
 }
 
 export function canRemove(context: ClusterContext): boolean {
   return context.removal?.cause === 'rollout' ? isEtcdHealthy(context) : isClusterHealthy(context);
 }
 
-export function kernelWaitMs({ removal, commands, rebalanceWaitMs }: ClusterContext): number {
-  if (removal?.cause === 'rebalance') return rebalanceWaitMs ?? limits.rebalanceKernelWaitMs;
-  return (removal === null ? undefined : commands.kernelWaitsMs?.[removal.cause]) ?? limits.kernelWaitMs;
+/** How long the planned removal waits for work; `null` for as long as it takes. */
+export function kernelWaitMs(context: ClusterContext): number | null {
+  const { removal, reports, commands, rebalanceWaitMs } = context;
+  const report = reportOfTask(reports, removal?.taskId ?? '');
+  if (removal === null || report === undefined) return null;
+  if (hasWindowStarted(context.leaving, report)) return 0;
+  if (removal.cause === 'rebalance') return rebalanceWaitMs ?? (removal.restoresTolerance === true ? limits.rebalanceKernelWaitMs : null);
+  return commands.kernelWaitsMs?.[removal.cause === 'drain' ? drainKey(report.hostname ?? '') : removal.cause] ?? null;
 }
+
+const hasWindowStarted = (offers: readonly InverseOffer[], { agentId }: ContainerReport): boolean =>
+  offers.some((offer) => offer.agentId === agentId && offer.hasStarted === true);
+
+/** Whether these offers end the wait of the planned removal. */
+export function startsWindow({ removal, reports, leaving }: ClusterContext, offers: readonly InverseOffer[]): boolean {
+  const report = reportOfTask(reports, removal?.taskId ?? '');
+  return report !== undefined && hasWindowStarted(offers, report) && !hasWindowStarted(leaving, report);
+}
+
+/** The containers whose work decides which one rebalancing moves. */
+export const rebalanceCandidates = (context: ClusterContext): readonly ReachableNode[] =>
+  movableContainers(context.reports, context.leader?.taskId ?? null).flatMap(({ taskId, address }) =>
+    address === null ? [] : { taskId, address },
+  );
 
 /** Whether a scale-down has emptied the last slot, so that the cluster can shrink by one. */
 export function canShrink({ reports, size, commands }: ClusterContext): boolean {
@@ -185,7 +221,7 @@ export function rebalanceMove(context: ClusterContext, offered: readonly Placeme
   const isUsable = (offer: PlacementOffer): boolean =>
     fits(offer, need) && offer.isLeaving !== true && !isBeingDrained(context, offer) && penaltyOf(launchFailures, offer.agentId) === 0;
   const offers = offered.filter((offer) => isUsable(offer) && !isAgentUnconfirmed(context, offer));
-  return nextMove(reports, offers, leader?.taskId ?? null);
+  return nextMove(reports, offers, leader?.taskId ?? null, context.removalCosts);
 }
 
 /** Why a container that `leavingStep` names has to go. */
@@ -224,6 +260,8 @@ export const maintenanceActions = {
     waitMs === undefined ? {} : { rebalanceWaitMs: waitMs },
   ),
 
+  noteRemovalCosts: assignWith((_, removalCosts: ClusterContext['removalCosts']) => ({ removalCosts })),
+
   forgetRemoval: cluster.assign({ removal: null, busyKernels: [], rebalanceWaitMs: null }),
 
   dropInverseOffer: assignWith(({ context }, event: On<'agent.staying'>) => ({
@@ -241,7 +279,7 @@ export const maintenanceActions = {
     if (move === null) return;
     const { taskId, hostname } = move.container;
     const why = `${hostname ?? 'its agent'} has more than one container, and ${move.to} has room`;
-    enqueue.assign({ removal: { taskId, why, cause: 'rebalance' } });
+    enqueue.assign({ removal: { taskId, why, cause: 'rebalance', ...(move.restoresTolerance && { restoresTolerance: true }) } });
   }),
 };
 

@@ -1,14 +1,14 @@
 /** Planned changes: draining, scaling, rebalancing, switchovers and the steps of a rollout. */
 import { and, assertEvent, assign, cancel, not, raise } from 'xstate';
 import { createEvent } from '../../domain/events/catalog.ts';
-import { drain, undrain, withKernelWait } from '../../domain/changes/operator-commands.ts';
+import { drain, drainKey, undrain, withKernelWait } from '../../domain/changes/operator-commands.ts';
 import { retryState } from '../shared/delays.ts';
 import { required, withEvent } from '../shared/params.ts';
 import { reportError, reportTimeout, reportWriteError } from '../shared/report.ts';
 import { advice, stable, waiting } from '../shared/labels.ts';
 import { chart, exitOnFailure } from './chart.ts';
 import { memberNode } from './context.ts';
-import { kernelWaitMs, leavingStep, ineligibleLeaders } from './maintenance.actions.ts';
+import { kernelWaitMs, leavingStep, ineligibleLeaders, rebalanceCandidates, startsWindow } from './maintenance.actions.ts';
 import { nonCandidates } from './switchover.ts';
 
 const saveLabel = waiting('the infra etcd to store the command', advice.infraEtcd);
@@ -35,7 +35,10 @@ export const maintenance = chart.createStateConfig({
     'agent.drain': {
       target: '.savingCommand',
       actions: [
-        assign({ commands: ({ context, event }) => withKernelWait(drain(context.commands, event.hostname), 'drain', event.kernelWaitMs) }),
+        assign({
+          commands: ({ context, event }) =>
+            withKernelWait(drain(context.commands, event.hostname), drainKey(event.hostname), event.kernelWaitMs),
+        }),
         { type: 'report', params: ({ event }) => createEvent('agent.draining', { agent: event.hostname }) },
       ],
     },
@@ -114,6 +117,7 @@ export const maintenance = chart.createStateConfig({
       on: onSwitchover,
     },
     unbalanced: {
+      id: 'unbalanced',
       meta: stable({ name: 'containers share an agent', tone: 'idle' }),
       description: 'Losing an agent with two of three containers would cost etcd its quorum.',
       always: { guard: not('shouldRebalance'), target: 'idle' },
@@ -123,23 +127,40 @@ export const maintenance = chart.createStateConfig({
     },
     awaitingRebalanceOffer: {
       meta: waiting('an offer from a Mesos agent that has fewer containers', advice.retries),
-      entry: 'reviveOffers',
       always: { guard: not('shouldRebalance'), target: 'idle' },
-      on: {
-        ...onSwitchover,
-        'offers.received': { guard: withEvent('hasBetterOffer'), target: 'evacuatingKernels', actions: withEvent('planRebalance') },
-        'containers.spread': { actions: [withEvent('noteRebalanceWait'), 'reviveOffers'] },
+      on: { ...onSwitchover, 'containers.spread': { actions: [withEvent('noteRebalanceWait'), 'reviveOffers'] } },
+      initial: 'listingWork',
+      states: {
+        listingWork: {
+          description: 'A container without work moves first. One that does not answer moves last.',
+          entry: { type: 'noteRemovalCosts', params: {} },
+          invoke: {
+            id: 'listRemovalCosts',
+            src: 'listRemovalCosts',
+            input: ({ context }) => ({ nodes: rebalanceCandidates(context) }),
+            onDone: { target: 'awaitingOffer', actions: { type: 'noteRemovalCosts', params: ({ event }) => event.output } },
+            onError: 'awaitingOffer',
+          },
+          after: { kernelPollMs: 'awaitingOffer' },
+        },
+        awaitingOffer: {
+          entry: 'reviveOffers',
+          on: {
+            'offers.received': { guard: withEvent('hasBetterOffer'), target: '#evacuatingKernels', actions: withEvent('planRebalance') },
+          },
+          after: { offersMs: '#unbalanced' },
+        },
       },
-      after: { offersMs: 'unbalanced' },
     },
     evacuatingKernels: {
-      meta: waiting('the kernels of a container to finish their cells and save their variables', advice.shortenWait),
+      id: 'evacuatingKernels',
+      meta: waiting('the work in a container to end, and its kernels to save their variables', advice.shortenWait),
       description: 'The container takes no new kernels. If the cluster is degraded afterwards, the step is planned again.',
       exit: ['forgetRemoval', 'updateRollout'],
       always: { guard: not('isRemovalDue'), target: 'awaitingReports' },
       on: {
         'kernels.awaited': { actions: [withEvent('noteBusyKernels'), 'updateRollout'] },
-        // The wait can last hours. It begins again afterwards, so no cell is interrupted sooner.
+        // The wait can last days. It begins again afterwards, so no cell is interrupted sooner.
         'leader.switchover': { guard: withEvent('mustSwitchOver'), target: 'switchingOver' },
       },
       initial: 'awaitingKernels',
@@ -156,6 +177,12 @@ export const maintenance = chart.createStateConfig({
             onError: exitOnFailure('evacuation', '#cluster.deposed'),
           },
           on: {
+            'agents.leaving': {
+              guard: ({ context, event }) => startsWindow(context, event.offers),
+              target: 'awaitingKernels',
+              reenter: true,
+              actions: withEvent('noteInverseOffers'),
+            },
             'containers.spread': {
               guard: ({ context, event }) => context.removal?.cause === 'rebalance' && event.kernelWaitMs !== undefined,
               target: 'awaitingKernels',

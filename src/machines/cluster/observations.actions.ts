@@ -79,9 +79,12 @@ export const observationActions = {
     updateChildren(args, { folders: verdicts });
   }),
 
+  /** The start of a window only updates an offer that is still held. Mesos does not rescind one that has been accepted. */
   noteInverseOffers: enqueueWith((args, { offers }: On<'agents.leaving'>) => {
-    reportInverseOffers(args, offers);
-    updateChildren(args, { leaving: [...args.context.leaving, ...offers] });
+    const announced = offers.filter(({ hasStarted }) => hasStarted !== true);
+    const held = args.context.leaving.map((old) => offers.find(({ offerId, hasStarted }) => hasStarted && offerId === old.offerId) ?? old);
+    reportInverseOffers(args, announced);
+    updateChildren(args, { leaving: [...held, ...announced] });
   }),
 
   shareLoad: enqueueWith((args, event: On<'load.changed'>) => {

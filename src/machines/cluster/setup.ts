@@ -73,6 +73,7 @@ export const cluster = setup({
     clearNames: promiseSlot<void, { names: NameTable }>('clearNames'),
     tearDown: promiseSlot<void, { frameworkId: string | null }>('tearDown'),
     saveCommands: promiseSlot<void, { commands: StoredCommands }>('saveCommands'),
+    listRemovalCosts: promiseSlot<ClusterContext['removalCosts'], { nodes: readonly ReachableNode[] }>('listRemovalCosts'),
     transferLeadership: promiseSlot<void, { leader: ReachableNode; avoid: readonly string[] }>('transferLeadership'),
   },
   actions: {
@@ -97,6 +98,7 @@ export const cluster = setup({
     'executorShutdownMs',
     'transferLeadershipMs',
     'killConfirmMs',
+    'kernelPollMs',
     'launchWaitMs',
     'namesAuditMs',
     'namesWaitMs',

@@ -1,19 +1,23 @@
 /**
- * Prepares a container for its planned removal: waits for its busy kernels, then has their variables saved, and waits again if these do not
- * fit on the share. One timeout bounds both waits. It stores nothing, so a restarted daemon begins again.
+ * Prepares a container for its planned removal: waits for its work, then has the kernels' variables saved, and waits again if a save fails
+ * altogether or does not fit on the share. Only the timeout, if there is one, or a container that stops answering ends these waits. It
+ * stores nothing, so a restarted daemon begins again.
  *
  * The wait for space repeats the save without interrupting a cell. The missing amount that it reports includes the reserve that checkpoints
  * leave free. If a quota is the limit, the amount is the size of the unsaved variables.
  */
-import { and, assign, enqueueActions, not, or, sendParent, setup } from 'xstate';
+import { assign, enqueueActions, sendParent, setup } from 'xstate';
 import { createEvent, type RegentEvent } from '../../domain/events/catalog.ts';
 import {
+  awaitedWork,
+  failedKernelsOf,
   labelIn,
   labelOf,
   lacksSpace,
   lostVariablesOf,
   maxKernelWaitMs,
-  type Kernel,
+  unsavedLabel,
+  type Work,
   type SaveDeadline,
   type SavedKernels,
   type LostVariable,
@@ -27,63 +31,98 @@ import { promiseSlot } from '../shared/slots.ts';
 import { advice, waiting, type StateMeta } from '../shared/labels.ts';
 
 export interface EvacuationInput extends ReachableNode {
-  readonly timeoutMs: number;
+  /** `null` for no limit. */
+  readonly timeoutMs: number | null;
 }
 
 interface EvacuationContext extends EvacuationInput {
-  /** The kernels that the latest successful poll found. */
-  readonly kernels: readonly Kernel[];
-  /** The polls without a busy kernel that must still precede a save. */
+  /** What the latest successful poll found. */
+  readonly kernels: readonly Work[];
+  /** The labels of the kernels for which the latest save must be repeated. */
+  readonly unsaved: readonly string[];
+  /** The labels that have been logged. A script may start thousands of programs, so each is logged once. */
+  readonly logged: readonly string[];
+  /** The polls without work that must still precede a save. */
   readonly pollsLeft: number;
-  /** The polls between the next save that lacks space and its repetition. They increase, because each save pickles all variables. */
+  /** The polls between the next unsuccessful save and its repetition. They increase, because each save pickles all variables. */
   readonly spacePolls: number;
   /** Consecutive polls that failed. */
   readonly failures: number;
-  /** The space that the latest save lacked: 0 if the amount is unknown, `null` if none has lacked any. */
+  /** The space that the latest save lacked: 0 if the amount is unknown, `null` if it failed for another reason. */
   readonly missingMib: number | null;
   /** The timeout may expire during a save, which it must not abort. */
   readonly isOverdue: boolean;
 }
 
-const busyOf = (kernels: readonly Kernel[]): readonly string[] => kernels.filter(({ busy }) => busy).map(labelOf);
+const maxLogged = 200;
 
-/** The space that the removal waits for, unless it waits for a cell. */
-export const awaitedMibOf = ({ kernels, missingMib }: EvacuationContext): number | null => (busyOf(kernels).length > 0 ? null : missingMib);
+const busyOf = (work: readonly Work[]): readonly string[] => work.filter(({ busy }) => busy).map(labelOf);
+
+/** The labels of everything that has variables. */
+const kernelsOf = (work: readonly Work[]): readonly string[] => work.filter(({ isProgram }) => isProgram !== true).map(labelOf);
+
+const hasWork = ({ kernels }: EvacuationContext): boolean => awaitedWork(kernels).length > 0;
+
+/** The labels of what the removal waits for. */
+const awaitedOf = (context: EvacuationContext): readonly string[] => (hasWork(context) ? awaitedWork(context.kernels) : context.unsaved);
+
+/** The space that the removal waits for, unless it waits for work. */
+export const awaitedMibOf = (context: EvacuationContext): number | null => (hasWork(context) ? null : context.missingMib);
+
+const timeoutSecondsOf = ({ timeoutMs }: EvacuationInput): number | null => (timeoutMs === null ? null : Math.ceil(timeoutMs / 1_000));
 
 /** How much longer a save may take while it makes progress. */
-const extraSaveMs = ({ timeoutMs }: EvacuationInput): number => Math.min(timeoutMs, maxKernelWaitMs - limits.kernelSaveMs);
+const extraSaveMs = ({ timeoutMs }: EvacuationInput): number =>
+  Math.min(timeoutMs ?? limits.kernelSaveExtraMs, maxKernelWaitMs - limits.kernelSaveMs);
+
+const awaiting = (kernels: readonly string[]): EvacuationToCluster => ({ type: 'kernels.awaited', kernels });
+
+const failuresOf = ({ failed }: SavedKernels, kernels: readonly Work[]): string =>
+  failed.map(({ id, reason }) => `${labelIn(kernels, id)}: ${reason}`).join('; ');
 
 function lossEvent(taskId: string, lost: readonly LostVariable[]): RegentEvent {
   const list = (key: keyof LostVariable): readonly string[] => lost.map((variable) => variable[key]);
   return createEvent('kernel.variables_lost', { taskId, kernels: list('kernel'), variables: list('name'), reasons: list('reason') });
 }
 
-export const evacuationMachine = setup({
+const evacuation = setup({
   types: { input: {} as EvacuationInput, context: {} as EvacuationContext, meta: {} as StateMeta },
   actors: {
-    listKernels: promiseSlot<readonly Kernel[], { node: ReachableNode }>('listKernels'),
+    listKernels: promiseSlot<readonly Work[], { node: ReachableNode }>('listKernels'),
     saveKernels: promiseSlot<SavedKernels, { node: ReachableNode; deadline: SaveDeadline }>('saveKernels'),
   },
   actions: {
     report: sendParent((_, event: RegentEvent) => reported(event)),
     countFailure: assign({ failures: ({ context }) => Math.min(context.failures + 1, limits.kernelPollFailures) }),
-    noteKernels: enqueueActions(({ context: { taskId, timeoutMs, kernels: before, pollsLeft }, enqueue }, kernels: readonly Kernel[]) => {
-      const busy = busyOf(kernels);
+    noteKernels: enqueueActions(({ context, enqueue }, kernels: readonly Work[]) => {
+      const { taskId, pollsLeft, logged } = context;
+      const busy = awaitedWork(kernels);
       enqueue.assign({ kernels, failures: 0, pollsLeft: busy.length === 0 ? pollsLeft - 1 : limits.kernelQuietPolls });
-      if (busy.length === 0 || busy.join() === busyOf(before).join()) return;
-      enqueue.sendParent({ type: 'kernels.awaited', kernels: busy } satisfies EvacuationToCluster);
-      enqueue.sendParent(reported(createEvent('kernel.awaited', { taskId, kernels: busy, timeoutSeconds: Math.ceil(timeoutMs / 1_000) })));
+      const awaited = awaitedOf({ ...context, kernels });
+      if (awaited.length > 0 && awaited.join() !== awaitedOf(context).join()) enqueue.sendParent(awaiting(awaited));
+      if (busy.every((label) => logged.includes(label))) return;
+      enqueue.assign({ logged: [...new Set([...busy, ...logged])].slice(0, maxLogged) });
+      enqueue.sendParent(reported(createEvent('kernel.awaited', { taskId, kernels: busy, timeoutSeconds: timeoutSecondsOf(context) })));
     }),
     awaitSpace: enqueueActions(({ context, enqueue }, result: SavedKernels) => {
-      const { taskId, timeoutMs } = context;
       const lacking = lostVariablesOf(result, context.kernels).filter(lacksSpace);
       const kernels = [...new Set(lacking.map(({ kernel }) => kernel))];
       const missingMib = Math.ceil((result.missingBytes ?? 0) / 2 ** 20);
-      enqueue.assign({ missingMib });
-      enqueue.sendParent({ type: 'kernels.awaited', kernels } satisfies EvacuationToCluster);
-      const fields = { taskId, kernels, missingMib, timeoutSeconds: Math.ceil(timeoutMs / 1_000) };
+      enqueue.assign({ missingMib, unsaved: kernels });
+      enqueue.sendParent(awaiting(kernels));
+      const fields = { taskId: context.taskId, kernels, missingMib, timeoutSeconds: timeoutSecondsOf(context) };
       if (context.missingMib === null) enqueue.sendParent(reported(createEvent('kernel.space_awaited', fields)));
     }),
+    /** Waits to repeat a save that has failed. Without a result, it has failed for all kernels. */
+    awaitRetry: enqueueActions(({ context, enqueue }, { result }: { result?: SavedKernels }) => {
+      const { taskId, kernels } = context;
+      const unsaved = (result === undefined ? kernelsOf(kernels) : failedKernelsOf(result, kernels)).map(unsavedLabel);
+      enqueue.assign({ unsaved, missingMib: null });
+      enqueue.sendParent(awaiting(unsaved));
+      if (result !== undefined && unsaved.join() !== context.unsaved.join())
+        enqueue.sendParent(reported(createEvent('kernel.save_failed', { taskId, reason: failuresOf(result, kernels) })));
+    }),
+    endWait: assign({ isOverdue: true }),
     awaitQuiet: assign({ pollsLeft: limits.kernelQuietPolls, failures: 0 }),
     backOff: assign(({ context: { spacePolls } }) => ({
       pollsLeft: spacePolls,
@@ -98,75 +137,99 @@ export const evacuationMachine = setup({
       const { saved, failed } = result;
       const label = (id: string): string => labelIn(kernels, id);
       if (saved.length > 0) enqueue.sendParent(reported(createEvent('kernel.saved', { taskId, kernels: saved.map(label) })));
-      const reason = failed.map((failure) => `${label(failure.id)}: ${failure.reason}`).join('; ');
+      const reason = failuresOf(result, kernels);
       if (failed.length > 0) enqueue.sendParent(reported(createEvent('kernel.save_failed', { taskId, reason })));
       const lost = lostVariablesOf(result, kernels);
       if (lost.length > 0) enqueue.sendParent(reported(lossEvent(taskId, lost)));
     }),
     reportAllLost: sendParent(({ context: { taskId, kernels } }) => {
-      const known = kernels.length > 0 ? kernels.map(labelOf) : [`any kernel of ${taskId}`];
+      const known = kernelsOf(kernels).length > 0 ? kernelsOf(kernels) : [`any kernel of ${taskId}`];
       const lost = known.map((kernel) => ({ kernel, name: '*', reason: 'the container did not confirm the save' }));
       return reported(lossEvent(taskId, lost));
     }),
-    noteSaving: sendParent(({ context }): EvacuationToCluster => ({ type: 'kernels.awaited', kernels: context.kernels.map(labelOf) })),
+    noteSaving: sendParent(({ context }) => awaiting(context.kernels.map(labelOf))),
   },
   guards: {
     isQuiet: ({ context }) => context.pollsLeft <= 0,
     isOverdue: ({ context }) => context.isOverdue,
-    hasLackedSpace: ({ context }) => context.missingMib !== null,
+    hasTimeout: ({ context }) => context.timeoutMs !== null,
     canAwaitSpace: ({ context }, result: SavedKernels) => !context.isOverdue && lostVariablesOf(result, context.kernels).some(lacksSpace),
-    /** Whether too many polls have failed. Failed polls never shorten the wait for a kernel that was seen busy. */
-    isUnobservable: ({ context }) => context.failures >= limits.kernelPollFailures && busyOf(context.kernels).length === 0,
+    canAwaitRetry: ({ context }, result: SavedKernels) => !context.isOverdue && failedKernelsOf(result, context.kernels).length > 0,
+    /** Whether an unconfirmed save is repeated. It is not if the container has answered no poll either. */
+    canRepeatSave: ({ context }) => !context.isOverdue && context.failures < limits.kernelPollFailures,
+    /** Whether too many polls have failed. They do not shorten the wait for work that has been seen. */
+    isUnobservable: ({ context }) => context.failures >= limits.kernelPollFailures && awaitedOf(context).length === 0,
   },
   delays: {
-    ...delaysOf('kernelPollEveryMs', 'kernelPollMs', 'kernelSaveNoticeMs'),
+    ...delaysOf('kernelPollMs', 'kernelSaveNoticeMs', 'kernelSilenceMs'),
+    kernelPollEveryMs: ({ context }) => (hasWork(context) ? limits.kernelBusyPollEveryMs : limits.kernelPollEveryMs),
     kernelSaveMs: ({ context }) => limits.kernelSaveMs + extraSaveMs(context),
-    // The wait lasts at least one poll interval, so that the report can name the interrupted kernels.
-    kernelWait: ({ context }) => Math.max(context.timeoutMs, limits.kernelPollEveryMs),
+    // The wait lasts at least one poll interval, so that the report can name the interrupted work.
+    kernelWait: ({ context }) => Math.max(context.timeoutMs ?? maxKernelWaitMs, limits.kernelPollEveryMs),
   },
-}).createMachine({
+});
+
+const polling = (id: string) =>
+  evacuation.createStateConfig({
+    invoke: {
+      id,
+      src: 'listKernels',
+      input: ({ context: { taskId, address } }) => ({ node: { taskId, address } }),
+      onDone: [
+        { guard: ({ event }) => event.output.length === 0, target: '#evacuation.done' },
+        { target: '#evacuation.awaitingKernels.awaitingNextPoll', actions: { type: 'noteKernels', params: ({ event }) => event.output } },
+      ],
+      onError: { target: '#awaitingRetry', actions: ['countFailure', reportTaskError('kernel.list_failed')] },
+    },
+    after: { kernelPollMs: { target: '#awaitingRetry', actions: ['countFailure', reportTaskTimeout('kernel.list_failed')] } },
+  });
+
+export const evacuationMachine = evacuation.createMachine({
   id: 'evacuation',
   context: ({ input }) => ({
     ...input,
     kernels: [],
+    unsaved: [],
+    logged: [],
     pollsLeft: limits.kernelQuietPolls,
     spacePolls: limits.kernelSpacePolls,
     failures: 0,
     missingMib: null,
     isOverdue: false,
   }),
-  after: { kernelWait: { actions: assign({ isOverdue: true }) } },
+  after: { kernelWait: { guard: 'hasTimeout', actions: 'endWait' } },
   initial: 'awaitingKernels',
   states: {
     awaitingKernels: {
-      meta: waiting('the running cells to finish, or space for their variables', advice.shortenWait),
+      meta: waiting('the cells, jobs and programs to end, or the variables to become savable', advice.shortenWait),
       description: 'A kernel is briefly idle between two queued cells, so several polls must agree.',
       always: { guard: 'isOverdue', target: 'savingVariables', actions: 'reportInterrupted' },
       initial: 'polling',
       states: {
-        polling: {
-          invoke: {
-            id: 'listKernels',
-            src: 'listKernels',
-            input: ({ context: { taskId, address } }) => ({ node: { taskId, address } }),
-            onDone: [
-              { guard: ({ event }) => event.output.length === 0, target: '#evacuation.done' },
-              { target: 'awaitingNextPoll', actions: { type: 'noteKernels', params: ({ event }) => event.output } },
-            ],
-            onError: { target: 'awaitingNextPoll', actions: ['countFailure', reportTaskError('kernel.list_failed')] },
-          },
-          after: { kernelPollMs: { target: 'awaitingNextPoll', actions: ['countFailure', reportTaskTimeout('kernel.list_failed')] } },
-        },
+        polling: polling('listKernels'),
         awaitingNextPoll: {
-          always: { guard: or(['isQuiet', 'isUnobservable']), target: '#evacuation.savingVariables' },
+          always: { guard: 'isQuiet', target: '#evacuation.savingVariables' },
           after: { kernelPollEveryMs: 'polling' },
+        },
+        unresponsive: {
+          description: 'The last poll has failed. A container that no longer answers must not hold up the change for ever.',
+          after: { kernelSilenceMs: { actions: 'endWait' } },
+          initial: 'awaitingRetry',
+          states: {
+            awaitingRetry: {
+              id: 'awaitingRetry',
+              always: { guard: 'isUnobservable', target: '#evacuation.savingVariables' },
+              after: { kernelPollEveryMs: 'pollingAgain' },
+            },
+            pollingAgain: polling('listKernelsAgain'),
+          },
         },
       },
     },
     savingVariables: {
       tags: 'saving',
       meta: waiting('the kernels to save their variables', advice.storage),
-      description: 'Only a lack of space keeps the container, until the timeout. Other failures are reported.',
+      description: 'A lack of space or a failure of a whole save keeps the container. Single variables that cannot be saved are reported.',
       invoke: {
         id: 'saveKernels',
         src: 'saveKernels',
@@ -175,30 +238,38 @@ export const evacuationMachine = setup({
           deadline: { withinMs: limits.kernelSaveMs - limits.kernelPollMs, extraMs: extraSaveMs(context), mayWait: !context.isOverdue },
         }),
         onDone: [
-          {
-            guard: ({ event }) => event.output.isBusy === true,
-            target: 'awaitingKernels',
-            actions: 'awaitQuiet',
-          },
+          { guard: ({ event }) => event.output.isBusy === true, target: 'awaitingKernels', actions: 'awaitQuiet' },
           {
             guard: { type: 'canAwaitSpace', params: ({ event }) => event.output },
             target: 'awaitingKernels',
             actions: [{ type: 'awaitSpace', params: ({ event }) => event.output }, 'backOff'],
           },
+          {
+            guard: { type: 'canAwaitRetry', params: ({ event }) => event.output },
+            target: 'awaitingKernels',
+            actions: [{ type: 'awaitRetry', params: ({ event }) => ({ result: event.output }) }, 'backOff'],
+          },
           { target: 'done', actions: { type: 'reportSaved', params: ({ event }) => event.output } },
         ],
         onError: [
           {
-            guard: and(['hasLackedSpace', not('isOverdue')]),
+            guard: 'canRepeatSave',
             target: 'awaitingKernels',
-            actions: [reportTaskError('kernel.save_failed'), 'backOff'],
+            actions: [reportTaskError('kernel.save_failed'), { type: 'awaitRetry', params: {} }, 'backOff'],
           },
           { target: 'done', actions: [reportTaskError('kernel.save_failed'), 'reportAllLost'] },
         ],
       },
       after: {
         kernelSaveNoticeMs: { actions: 'noteSaving' },
-        kernelSaveMs: { target: 'done', actions: [reportTaskTimeout('kernel.save_failed'), 'reportAllLost'] },
+        kernelSaveMs: [
+          {
+            guard: 'canRepeatSave',
+            target: 'awaitingKernels',
+            actions: [reportTaskTimeout('kernel.save_failed'), { type: 'awaitRetry', params: {} }, 'backOff'],
+          },
+          { target: 'done', actions: [reportTaskTimeout('kernel.save_failed'), 'reportAllLost'] },
+        ],
       },
     },
     done: { type: 'final' },

@@ -84,7 +84,7 @@ const offer = record(
   },
   { isLeaving: flag },
 );
-const inverseOffers = list(record({ offerId: text, agentId: text }));
+const inverseOffers = list(record({ offerId: text, agentId: text }, { hasStarted: { const: true } }));
 const news = record(
   {
     taskId: text,

@@ -145,7 +145,7 @@ export type ClusterToRoster = RosterChanged | { type: 'route.changed'; taskId: s
 
 export type ClusterToJobs = RosterChanged;
 
-/** Evacuation → cluster: the labels of the busy kernels. */
+/** Evacuation → cluster: the labels of the work that it waits for. */
 export type EvacuationToCluster = { type: 'kernels.awaited'; kernels: readonly string[] };
 
 /** Storage → cluster. */

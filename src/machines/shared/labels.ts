@@ -29,6 +29,6 @@ export const advice = {
   network:
     "Check that the daemon's host has a route to the container, that a Calico policy admits it, and that the agent is not overloaded.",
   etcd: "Check etcd's log and `./regent ssh --root NAME-0 etcdctl member list`.",
-  shortenWait: 'To interrupt them sooner, repeat the command with a shorter `--timeout`.',
+  shortenWait: 'Stop the work that `./regent status` names, or repeat the command with `--timeout` to end it.',
   storage: 'Check `./regent logs share`, and that the user regent can write to /shared/notebooks.',
 } as const;

@@ -102,21 +102,25 @@ export const limits = {
   transferLeadershipMs: 5_000,
   /** Delay after each planned removal or leadership transfer, before the next step is chosen. */
   awaitReportsMs: 1_000,
-  /** How long a planned removal waits for busy kernels by default. Automatic rebalancing is not urgent, so it waits much longer. */
-  kernelWaitMs: 600_000,
+  /** How long a rebalancing move that restores fault tolerance waits for work. No other planned removal has a default limit. */
   rebalanceKernelWaitMs: 86_400_000,
   /** The interval and the timeout of kernel polls. */
   kernelPollEveryMs: 500,
   kernelPollMs: 10_000,
+  /** The interval while work is running, which may take days. */
+  kernelBusyPollEveryMs: 2_000,
   /** Consecutive polls without a busy kernel that end the wait. */
   kernelQuietPolls: 3,
-  /** The same after a save that lacked space. Only another save can tell whether a quota has room. */
+  /** The same after a save that failed or lacked space. Only another save can tell whether the cause is gone. */
   kernelSpacePolls: 12,
   maxKernelSpacePolls: 48,
-  /** Consecutive failed polls that end the wait, unless a kernel was last seen busy. */
+  /** Consecutive failed polls that end the wait, unless work was last seen. In that case, they end it after `kernelSilenceMs`. */
   kernelPollFailures: 10,
+  kernelSilenceMs: 600_000,
   /** Deadline for saving the variables of all kernels in a container. A save that makes progress also gets the wait's timeout. */
   kernelSaveMs: 130_000,
+  /** What such a save gets instead if the wait has no timeout. It is then repeated, unless the container no longer answers. */
+  kernelSaveExtraMs: 3_600_000,
   /** A save that takes longer suspends the deadlines of commands and rollouts, as a busy kernel does. */
   kernelSaveNoticeMs: 1_000,
   /** Timeout for sending the roster to Jupyter. */

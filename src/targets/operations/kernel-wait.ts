@@ -1,14 +1,14 @@
 /** Follows an operation that removes containers, and reports what happens to their kernels. */
 import type { ApiClient } from '../../api/client.ts';
 import type { EventCode } from '../../domain/events/catalog.ts';
-import { describeKernels, describeMissingSpace, maxKernelWaitMs } from '../../domain/jupyter/kernels.ts';
+import { describeKernels, describeMissingSpace, describeWaiting, maxKernelWaitMs } from '../../domain/jupyter/kernels.ts';
 import type { ClusterStatus } from '../../domain/monitoring/status.ts';
 import type { Options } from '../../config/options.ts';
 import { warn, type Output } from '../../util/output.ts';
 import { countdownOf, timeoutMsOf } from './deadline.ts';
 import { stallReporter } from './stall-report.ts';
 
-/** Part of a request. Without it, the daemon's default applies. */
+/** Part of a request. Without it, the daemon waits for work as long as it takes. */
 export interface KernelWaitRequest {
   readonly kernelWaitMs?: number;
 }
@@ -30,18 +30,28 @@ export function kernelWaitOf(options: Options): KernelWaitRequest {
 
 export function describeKernelWait({ kernelWait, containers }: ClusterStatus): string | null {
   if (kernelWait === undefined) return null;
-  const { taskId, kernels, timeoutMs, isSaving, missingMib } = kernelWait;
+  const { taskId, cause, kernels, timeoutMs, isSaving, missingMib } = kernelWait;
   const name = containers.find((container) => container.taskId === taskId)?.name ?? taskId;
   if (isSaving === true) return `saving variables on ${name}: ${describeKernels(kernels)}`;
-  const awaited = missingMib === undefined ? 'busy kernels' : `${describeMissingSpace(missingMib)}, to save variables`;
-  return `waiting up to ${Math.ceil(timeoutMs / 1_000)} s for ${awaited} on ${name}: ${describeKernels(kernels)}`;
+  const awaited = missingMib === undefined ? 'work' : `${describeMissingSpace(missingMib)}, to save variables`;
+  const waiting =
+    timeoutMs === undefined && cause === 'maintenance'
+      ? 'waiting until the maintenance window starts'
+      : describeWaiting(timeoutMs === undefined ? null : Math.ceil(timeoutMs / 1_000));
+  return `${waiting} for ${awaited} on ${name}: ${describeKernels(kernels)}`;
 }
 
-/** Returns a status listener that prints the waits for busy kernels and their outcomes. `--quiet` does not hide lost work. */
+const isUnlimited = ({ kernelWait: wait }: ClusterStatus): boolean =>
+  wait !== undefined && wait.timeoutMs === undefined && wait.isSaving !== true && wait.cause !== 'maintenance';
+
+const unlimitedAdvice = 'This wait has no limit. Stop that work or shut down its kernel, or repeat the command with --timeout to end it.';
+
+/** Returns a status listener that prints the waits for work and their outcomes. `--quiet` does not hide lost work. */
 export function kernelReporter(output: Output): (status: ClusterStatus) => void {
   // A wait for space alternates with attempts to save.
   const shown = new Set<string>();
   let printedMs: number | undefined;
+  let isAdvised = false;
   return (status) => {
     for (const { atMs, code, fields, severity, sentence } of status.decisions) {
       if (atMs <= (printedMs ?? Infinity) || !outcomes.includes(code)) continue;
@@ -56,10 +66,13 @@ export function kernelReporter(output: Output): (status: ClusterStatus) => void 
     if (waiting === null) return shown.clear();
     if (!shown.has(waiting) && !output.quiet) output.err(`  ${waiting}\n`);
     shown.add(waiting);
+    if (isAdvised || output.quiet || !isUnlimited(status)) return;
+    isAdvised = true;
+    output.err(`  ${unlimitedAdvice}\n`);
   };
 }
 
-/** Like `ApiClient.until` with one deadline for all calls. The daemon bounds a wait for kernels, and the deadline restarts after it. */
+/** Like `ApiClient.until` with one deadline for all calls. A wait for work does not count, and the deadline restarts after it. */
 export function untilMoved(api: Pick<ApiClient, 'until'>, timeoutMs: number, output: Output): Until {
   const reporters = [kernelReporter(output), stallReporter(output)];
   const report = (status: ClusterStatus): void => reporters.forEach((reporter) => reporter(status));

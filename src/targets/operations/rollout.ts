@@ -88,6 +88,11 @@ export async function followRollout(client: ApiClient, id: number, output: Outpu
   }
 }
 
+/** Gives the rollout in progress, or its rollback, a limit for its wait for work. */
+export async function limitRolloutWait(client: ApiClient, wait: KernelWaitRequest): Promise<void> {
+  if (wait.kernelWaitMs !== undefined) await client.call(applyChange, wait);
+}
+
 /** Aborts the latest rollout if it is the caller's, and resolves to it once it has ended. */
 export async function abortAndFollow(
   client: ApiClient,

@@ -5,13 +5,16 @@ import { join } from 'node:path';
 import { before, test } from 'node:test';
 import type { Job } from '../../../src/domain/jobs/job.ts';
 import type { LostVariable } from '../../../src/domain/jupyter/kernels.ts';
+import type { ClusterStatus } from '../../../src/domain/monitoring/status.ts';
+import { readStatusOf } from '../../../src/targets/local/access/api.ts';
 import { until } from '../../support/deadline.ts';
 import { writeNotebook } from '../../support/job-notebooks.ts';
 import { asUser, docker, eventually, idOf, members, succeeds } from '../rig/lifecycle/etcd-client.ts';
 import { assertRecoveredFrom, endEtcd, killEtcd, loseQuorum } from '../rig/lifecycle/last-copy.ts';
 import { fileOperationTests } from '../rig/operations/file-operations.ts';
 import { jobTests } from '../rig/operations/jobs.ts';
-import { listen, regent } from '../rig/test-cluster.ts';
+import { typeInTerminal } from '../rig/terminal.ts';
+import { listen, name, regent } from '../rig/test-cluster.ts';
 import { assertDataKept, assertNoRequestFails, folderOwner, notebookFolder, openJupyter } from './cluster.ts';
 
 export function scheduledJobTests(): void {
@@ -39,17 +42,25 @@ export function scheduledJobTests(): void {
 }
 
 export function applyTests(): void {
-  test('a new memory limit reaches every container without a failed request', async () => {
+  test('a new memory limit waits for a program in a terminal, and reaches every container without a failed request', async () => {
     await using jupyter = await openJupyter();
     const id = await jupyter.startKernel();
     await jupyter.runInKernel(id, 'kept = [42]; log = open("/tmp/log", "w")');
+    const program = 'sh -c "until [ -e ~/go ]; do sleep 1; done"; echo finished >~/result';
+    const terminal = await typeInTerminal(jupyter, await regent('token'), program);
     await assertNoRequestFails(async () => {
-      const { lostVariables } = JSON.parse(await regent('apply', '--mem', '1100', '--json')) as { lostVariables: LostVariable[] };
+      const applying = regent('apply', '--mem', '1100', '--json');
+      const isNamed = ({ kernelWait }: ClusterStatus): boolean => kernelWait?.kernels.includes(`sleep in terminal ${terminal}`) === true;
+      await until('the status names the program', async () => isNamed(await readStatusOf(name)), 300_000, 250);
+      await asUser('touch /shared/home/go');
+      const { lostVariables } = JSON.parse(await applying) as { lostVariables: LostVariable[] };
       const kernel = `kernel ${id}`;
       const own = lostVariables.filter((variable) => variable.kernel === kernel);
       assert.deepEqual(own, [{ kernel, name: 'log', reason: 'it holds a file' }]);
     });
     assert.match(await jupyter.runInKernel(id, 'print(kept)'), /^\[42\]$/m);
+    assert.equal(await asUser('cat /shared/home/result'), 'finished');
+    await jupyter.request('DELETE', `/api/terminals/${terminal}`);
     await jupyter.stopKernel(id);
     const limits = await succeeds(docker('inspect', '--format', '{{.HostConfig.Memory}}', ...(await members()).map(idOf)));
     assert.deepEqual(limits.split('\n').map(Number), Array(3).fill(1100 * 2 ** 20));

@@ -92,7 +92,7 @@ test('a drain waits until the share has room for a 96 MB array, and gives it up 
   rmSync(filler);
   const { exitCode, stdout, stderr } = await draining;
   t.diagnostic(stderr);
-  assert.match(stderr, /waiting up to 600 s for about \d+ MiB more free space on the share/);
+  assert.match(stderr, /waiting for about \d+ MiB more free space on the share/);
   assert.deepEqual([exitCode, JSON.parse(stdout).lostVariables], [0, []]);
   assert.match(await run('print(big.sum() == total)'), /^True$/m);
 

@@ -127,6 +127,94 @@ test('a drain interrupts a kernel after its timeout, which a restarted daemon ke
   world.end();
 });
 
+const awaited = (world: SimWorld): readonly string[] | undefined => world.eventsOf('kernel.awaited').at(-1)?.fields.kernels;
+const agentOf = (world: SimWorld, { host }: SimKernel) => world.mesos.agents.get(host.agentId) ?? assert.fail('the agent is missing');
+const longerThanTenMinutesMs = 660_000;
+
+test('a drain waits without a limit for a cell, a program and a kernel that cannot be saved', async () => {
+  const world = await started(1, 'leader');
+  const { kernel } = runCell(world, longerThanTenMinutesMs);
+  kernel.host.programs = ['make in terminal 1'];
+  kernelOf(world, 'b').saveFault = 'language';
+  kernelOf(world, 'c').saveFault = 'error';
+  sendCommand(world, { type: 'agent.drain', hostname: kernel.host.agentId });
+  await world.run(longerThanTenMinutesMs + 5_000);
+  assert.deepEqual(awaited(world), ['a.ipynb', 'b.ipynb (its variables cannot be saved)', 'make in terminal 1']);
+  for (const release of [() => (kernel.host.programs = []), () => (kernelOf(world, 'b').saveFault = undefined)]) {
+    release();
+    await world.run(60_000);
+    assert.ok(kernel.host.alive);
+  }
+  assert.deepEqual(
+    world.eventsOf('kernel.save_failed').map(({ fields }) => fields.reason),
+    ['c.ipynb: error'],
+  );
+  kernelOf(world, 'c').saveFault = undefined;
+  await isCarriedOver(world, kernel);
+  assert.deepEqual([world.eventsOf('kernel.interrupted'), world.eventsOf('kernel.variables_lost')], [[], []]);
+  world.end();
+});
+
+test("the timeout of one agent's drain ends no work on another", async () => {
+  const world = await started(1, 'spread');
+  const { kernel } = runCell(world, 3_600_000);
+  sendCommand(world, { type: 'agent.drain', hostname: kernel.host.agentId });
+  sendCommand(world, { type: 'agent.drain', hostname: 'another', kernelWaitMs: 1_000 });
+  await world.run(30_000);
+  assert.deepEqual([kernel.host.alive, world.eventsOf('kernel.interrupted')], [true, []]);
+  world.end();
+});
+
+test('a repair does not wait for the work that holds up a drain', async () => {
+  const world = await started(1, 'leader');
+  const { kernel } = runCell(world, 3_600_000);
+  sendCommand(world, { type: 'agent.drain', hostname: kernel.host.agentId });
+  await until(world, () => awaited(world) !== undefined);
+  const victim = world.containers.living.find((each) => each !== kernel.host && each.taskId !== world.leader) ?? assert.fail();
+  world.kill(victim.taskId);
+  await until(world, () => world.eventsOf('kernel.awaited').length === 2, 60_000);
+  assert.deepEqual([world.containers.living.length, kernel.host.alive], [3, true]);
+  world.end();
+});
+
+test('the start of a maintenance window ends work, even while the drain of another agent waits', async () => {
+  const world = await started(1, 'spread');
+  const [first, second] = [kernelOf(world, 'a'), kernelOf(world, 'b')];
+  assert.notEqual(first.host, second.host);
+  for (const kernel of [first, second]) runCell(world, 3_600_000, kernel);
+  sendCommand(world, { type: 'agent.drain', hostname: first.host.agentId });
+  await until(world, () => awaited(world) !== undefined);
+  world.mesos.maintain(agentOf(world, second), true);
+  await world.run(longerThanTenMinutesMs);
+  assert.deepEqual([awaited(world), second.host.alive], [['b.ipynb'], true]);
+  world.mesos.startMaintenance(agentOf(world, second));
+  await isCarriedOver(world, second, 20_000);
+  assert.deepEqual([world.eventsOf('kernel.interrupted').map(({ fields }) => fields.kernels), first.host.alive], [[['b.ipynb']], true]);
+  world.end();
+});
+
+test('rebalancing moves the follower without work, whichever it is', async () => {
+  for (const busy of [0, 1]) {
+    const world = await started(1, 'leader');
+    const [first = assert.fail(), second = assert.fail()] = world.containers.living.filter(({ taskId }) => taskId !== world.leader);
+    // Three containers end up on two agents.
+    const drained = [...world.mesos.agents.keys()].filter((id) => id !== first.agentId && id !== second.agentId);
+    world.give({ ...world.commands, drained });
+    await world.run(30_000);
+    const { living } = world.containers;
+    const crowded = living.filter(({ agentId }) => living.filter((other) => other.agentId === agentId).length > 1);
+    const alone = living.find((each) => !crowded.includes(each)) ?? assert.fail();
+    if (world.leader !== alone.taskId) sendCommand(world, { type: 'leader.switchover', taskId: alone.taskId, why: 'a test' });
+    await until(world, () => world.leader === alone.taskId);
+    const [working, free] = busy === 0 ? crowded : crowded.toReversed();
+    Object.assign(working ?? assert.fail(), { programs: ['make in terminal 1'] });
+    world.give({ ...world.commands, drained: [] });
+    await until(world, () => free?.alive === false);
+    assert.deepEqual([working?.alive, awaited(world)], [true, undefined]);
+    world.end();
+  }
+});
+
 test('an undrain cancels the wait, and the cell keeps running', async () => {
   const world = await started(1, 'leader');
   const { kernel, endMs } = runCell(world, 3_600_000);

@@ -117,6 +117,7 @@ const events: readonly AnyEventObject[] = [
   { type: 'offer.rescinded', offerId: 'O1' },
   { type: 'agent.failed', agentId: 'agent0' },
   { type: 'agents.leaving', offers: [{ offerId: 'I1', agentId: 'agent0' }] },
+  { type: 'agents.leaving', offers: [{ offerId: 'I1', agentId: 'agent0', hasStarted: true }] },
   { type: 'agent.staying', offerId: 'I1' },
   ...[a, 'c-s9-g1-i1'].flatMap((taskId) =>
     ['running', 'starting', 'ended', 'unknown'].map((phase) => ({
@@ -326,6 +327,7 @@ describeStatechart(clusterMachine.provide({ delays: { overloadGraceMs } }) as un
       ].map((step) => ({ step, survey: null })),
     transferLeadership: () => [undefined],
     evacuation: () => [undefined],
+    listRemovalCosts: () => [{}],
     load: () => [],
     roster: () => [],
     marker: () => [],
@@ -342,6 +344,8 @@ describeStatechart(clusterMachine.provide({ delays: { overloadGraceMs } }) as un
     'cluster.paused.savingPause after storeMs': 'what is waited for stands on the state',
     'cluster.paused.resuming after storeMs': 'what is waited for stands on the state',
     'cluster.managing.maintenance.savingCommand after storeMs': 'what is waited for stands on the state',
+    'cluster.managing.maintenance.awaitingRebalanceOffer.listingWork when listRemovalCosts fails':
+      'the costs only order the candidates, and the evacuation reports a container that does not answer',
   },
   rests: [],
   ends: ['tornDown', 'teardownFailed', 'deposed', 'sizeMismatch'],
@@ -372,6 +376,18 @@ describeStatechart(clusterMachine.provide({ delays: { overloadGraceMs } }) as un
         assert.equal(step.answered?.slot, 'evacuation');
         assert.partialDeepStrictEqual(step.answered.input, { taskId: contextOf(step).reports[Number(id.slice(-1))]?.taskId });
       }
+    },
+    'only an operator, a maintenance window or the need for fault tolerance limits the wait for work': () => (step) => {
+      const input = step.started.find(({ slot }) => slot === 'evacuation')?.input as { timeoutMs: number | null } | undefined;
+      if (input === undefined || input.timeoutMs === null) return;
+      const { commands, rebalanceWaitMs, leaving, removal } = contextOf(step);
+      const allowed = [
+        ...Object.values(commands.kernelWaitsMs ?? {}),
+        rebalanceWaitMs,
+        ...(leaving.some(({ hasStarted }) => hasStarted) ? [0] : []),
+        ...(removal?.restoresTolerance === true ? [86_400_000] : []),
+      ];
+      assert.ok(removal === null || allowed.includes(input.timeoutMs));
     },
     'an unresponsive member is evicted or abandoned only while the others form a quorum, and not within its grace': () => (step) => {
       if (!isEvent(step, 'member.unresponsive') || step.toldChildren.length === 0) return;

@@ -1,11 +1,13 @@
 /** The model of the evacuation statechart. */
 import assert from 'node:assert/strict';
-import type { Kernel, SaveDeadline, SavedKernels } from '../../../src/domain/jupyter/kernels.ts';
+import type { SaveDeadline, SavedKernels, Work } from '../../../src/domain/jupyter/kernels.ts';
 import { evacuationMachine } from '../../../src/machines/kernels/evacuation.machine.ts';
 import { limits } from '../../../src/machines/shared/limits.ts';
-import { describeStatechart, fieldsOf } from './statechart.ts';
+import type { ContextFrom } from 'xstate';
+import type { Step } from '#model-tests';
+import { describeStatechart, fewTimings, fieldsOf } from './statechart.ts';
 
-const idle: Kernel = { id: 'k', notebook: 'work.ipynb', busy: false };
+const idle: Work = { id: 'k', notebook: 'work.ipynb', busy: false };
 const unsaved = [{ id: 'k', variables: [{ name: 'log', reason: 'it holds a file' }] }];
 const tooLarge = {
   saved: ['k'],
@@ -14,11 +16,22 @@ const tooLarge = {
   missingBytes: 56e6,
 };
 
-describeStatechart(evacuationMachine, {
-  inputs: [60_000, 0].map((timeoutMs) => ({ taskId: 'a', address: '10.0.0.1', timeoutMs })),
+const program: Work = { id: 'p', notebook: 'make in terminal 1', busy: true, isProgram: true };
+
+/** Shortened, so that the search need not step through the polls for so long. The simulator's tests use the real one. */
+const kernelSilenceMs = 25_000;
+
+const listed = ({ answered, move }: Step): readonly Work[] | null =>
+  answered?.slot === 'listKernels' && move?.kind === 'answer' ? (move.output as Work[]) : null;
+const isAwaited = ({ busy, isUnsavable }: Work): boolean => busy || isUnsavable === true;
+type Context = ContextFrom<typeof evacuationMachine>;
+const contextOf = ({ to }: Step): Context => to.context as Context;
+
+describeStatechart(evacuationMachine.provide({ delays: { kernelSilenceMs } }), {
+  inputs: [null, 60_000, 0].map((timeoutMs) => ({ taskId: 'a', address: '10.0.0.1', timeoutMs })),
   events: () => [],
   answers: {
-    listKernels: () => [[], [idle], [{ ...idle, busy: true }]],
+    listKernels: () => [[], [idle], [{ ...idle, busy: true }], [{ ...idle, isUnsavable: true }], [program]],
     saveKernels: ({ input }) => [
       ...((input as { deadline: SaveDeadline }).deadline.mayWait === true ? [{ saved: [], failed: [], isBusy: true }] : []),
       tooLarge,
@@ -28,42 +41,60 @@ describeStatechart(evacuationMachine, {
 { saved: [], failed: [{ id: 'k', reason: 'the kernel has exited' }], unsaved },
     ],
   },
+  // The counters matter only while they can start a save.
+  shape: (context) => {
+    const { timeoutMs, isOverdue, kernels, unsaved, missingMib, failures, pollsLeft } = context as Context;
+    const counter = failures === 0 ? Math.min(pollsLeft, 4) : kernels.some(isAwaited) || unsaved.length > 0 ? 'failing' : -failures;
+    return [timeoutMs, isOverdue, kernels, unsaved.length, missingMib, counter];
+  },
+  maxTimings: fewTimings,
   rests: [],
   ends: ['done'],
   laws: {
-    'variables are saved only after the timeout, or after several polls in a row without a busy kernel': () => {
-      let quietPolls = 0;
-      return ({ move, answered, stopped, started, to, atMs }) => {
-        const isBusy = answered?.slot === 'listKernels' && move?.kind === 'answer' && (move.output as Kernel[]).some(({ busy }) => busy);
-        const polls = answered === null ? stopped.filter(({ slot }) => slot === 'listKernels').length : 1;
-        quietPolls = isBusy ? 0 : quietPolls + polls;
-        if (!started.some(({ slot }) => slot === 'saveKernels')) return;
-        const isBusyKnown = (to.context as { kernels: Kernel[] }).kernels.some(({ busy }) => busy);
-        assert.ok((quietPolls >= limits.kernelQuietPolls && !isBusyKnown) || atMs >= (to.context as { timeoutMs: number }).timeoutMs);
-      };
-    },
-    'a kernel that was last seen busy is named before it is interrupted': () => {
-      let isBusy = false;
+    'the wait is cut short only by its timeout, or by a container that has stopped answering': () => {
+      let answeredMs = 0;
+      let wasOverdue = false;
       return (step) => {
-        const { move, answered, started } = step;
-        if (answered?.slot === 'listKernels' && move?.kind === 'answer') isBusy = (move.output as Kernel[]).some(({ busy }) => busy);
-        const interrupts = isBusy && started.some(({ slot }) => slot === 'saveKernels');
-        assert.deepEqual(fieldsOf(step, 'kernel.interrupted'), interrupts ? [{ taskId: 'a', kernels: ['work.ipynb'] }] : []);
+        const { timeoutMs, isOverdue, failures } = contextOf(step);
+        if (listed(step) !== null) answeredMs = step.atMs;
+        if (isOverdue && !wasOverdue) assert.ok(step.atMs >= (timeoutMs ?? Infinity) || (failures > 0 && step.atMs - answeredMs >= kernelSilenceMs));
+        wasOverdue = isOverdue;
       };
     },
-    'variables that do not fit are given up only after the timeout, and the wait is reported once': () => {
+    'until then, a save interrupts nothing, and starts only after several polls in a row without work': () => {
+      let quietPolls = 0;
+      return (step) => {
+        const { answered, stopped, started } = step;
+        const polls = answered === null ? stopped.filter(({ slot }) => slot === 'listKernels').length : 1;
+        quietPolls = listed(step)?.some(isAwaited) === true ? 0 : quietPolls + polls;
+        const save = started.find(({ slot }) => slot === 'saveKernels');
+        if (save === undefined || contextOf(step).isOverdue) return;
+        assert.ok(quietPolls >= limits.kernelQuietPolls && !contextOf(step).kernels.some(isAwaited));
+        assert.partialDeepStrictEqual(save.input, { deadline: { mayWait: true } });
+      };
+    },
+    'work that was last seen running is named before it is interrupted': () => {
+      let kernels: readonly (string | null)[] = [];
+      return (step) => {
+        kernels = listed(step)?.flatMap(({ busy, notebook }) => (busy ? [notebook] : [])) ?? kernels;
+        const interrupts = kernels.length > 0 && step.started.some(({ slot }) => slot === 'saveKernels');
+        assert.deepEqual(fieldsOf(step, 'kernel.interrupted'), interrupts ? [{ taskId: 'a', kernels }] : []);
+      };
+    },
+    'a save that fails altogether or lacks space keeps a container that answers, until the wait is cut short': () => (step) => {
+      const { isOverdue, failures } = contextOf(step);
+      if (!step.from.matches('savingVariables') || !step.to.matches('done') || isOverdue) return;
+      const result = step.move?.kind === 'answer' ? (step.move.output as SavedKernels) : null;
+      assert.ok(result === null ? failures >= limits.kernelPollFailures : result.failed.length === 0 && result.missingBytes === undefined);
+    },
+    'a lack of space is reported once, until a save fails for another reason': () => {
       let hasLacked = false;
       return (step) => {
-        const { move, answered, started, to, atMs } = step;
-        const isDue = atMs >= Math.max((to.context as { timeoutMs: number }).timeoutMs, limits.kernelPollEveryMs);
-        for (const { slot, input } of started)
-          if (slot === 'saveKernels' && !isDue) assert.partialDeepStrictEqual(input, { deadline: { mayWait: true } });
-        if (answered?.slot !== 'saveKernels') return;
-        const lacks = move?.kind === 'answer' && (move.output as SavedKernels).missingBytes !== undefined;
-        if (!isDue && (lacks || (hasLacked && move?.kind !== 'answer'))) assert.ok(to.matches('awaitingKernels'));
-        const reported = fieldsOf(step, 'kernel.space_awaited').map(({ missingMib }) => missingMib);
-        assert.deepEqual(reported, lacks && !hasLacked && to.matches('awaitingKernels') ? [54] : []);
-        hasLacked ||= lacks;
+        if (!step.from.matches('savingVariables') || !step.to.matches('awaitingKernels')) return;
+        const result = step.move?.kind === 'answer' ? (step.move.output as SavedKernels) : null;
+        const lacks = result?.missingBytes !== undefined;
+        assert.deepEqual(fieldsOf(step, 'kernel.space_awaited').map(({ missingMib }) => missingMib), lacks && !hasLacked ? [54] : []);
+        if (result?.isBusy !== true) hasLacked = lacks;
       };
     },
     'every save that is not complete reports what was lost': () => (step) => {
@@ -74,8 +105,9 @@ describeStatechart(evacuationMachine, {
     },
     'it ends without saving only if there is no kernel':
       () =>
-      ({ from, to, move }) => {
-        if (to.matches('done') && !from.matches('savingVariables')) assert.deepEqual(move?.kind === 'answer' && move.output, []);
+      ({ from, to, move, started }) => {
+        const hasSaved = from.matches('savingVariables') || started.some(({ slot }) => slot === 'saveKernels');
+        if (to.matches('done') && !hasSaved) assert.deepEqual(move?.kind === 'answer' && move.output, []);
       },
   },
 });

@@ -40,7 +40,9 @@ const goesOn = [
 ];
 /** Actors that are exempt from having a deadline, each with the reason. */
 const waitsForEver = {
-  evacuation: 'each of its states has a deadline',
+  evacuation: "it waits for users' work, and each of its calls has a deadline",
+  vacateHosts: "it waits for users' work, and its other waits have deadlines",
+  awaitJupyter: 'as for vacateHosts',
   recovery: 'each of its states has a deadline',
   awaitWork: 'it ends at the next due time, which may be a year away',
   saveBackup: 'a large backup takes any time, so the deadline of its child state counts from the last progress',

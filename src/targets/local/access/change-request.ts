@@ -29,7 +29,8 @@ import { refuseNamedFiles } from '../../host-folders/named-files.ts';
 import { phasesOf, type Output } from '../../../util/output.ts';
 import { localSettings } from '../lifecycle/start-settings.ts';
 import { checkRequirements, imageArchive } from '../../../provision/image/provide.ts';
-import { planRollout } from '../../operations/rollout.ts';
+import { kernelWaitOf } from '../../operations/kernel-wait.ts';
+import { limitRolloutWait, planRollout } from '../../operations/rollout.ts';
 import { sourcesOf } from '../../../config/sources.ts';
 import { imageFlags, readImageInputs, valuesInEffect } from '../lifecycle/start-plan.ts';
 import { dataProblems, describeFolder, recordedFolders } from '../../../provision/data-folders/folder.ts';
@@ -39,6 +40,7 @@ import { dataPrograms, imageToBuild } from '../lifecycle/needs.ts';
 import { flagsWhere, needsRestart, needsStep } from '../../../domain/settings/effects.ts';
 import { refuseFilesInShare } from '../share/choose-folder.ts';
 import { mergeKeepingStorage } from '../share/setting.ts';
+import { readRestartRecord } from '../apply/restart-record.ts';
 import { resumeRestart } from '../apply/resume-restart.ts';
 
 const changeable = flagsWhere(({ commands }) => commands.includes('apply'));
@@ -49,9 +51,11 @@ export async function localRequest({ name, api }: Cluster, options: Options, out
   const warn = (message: string): void => output.err(`regent: ${message}\n`);
   const sources = sourcesOf({ ...options, name }, process.env, { imageIsPath: true });
   const given = changeable.filter((flag) => flag in givenValues(sources) || droppedBy(options).has(flag));
-  // Closing egress must not wait for another change's busy kernels.
+  // Closing egress must not wait for the work that holds up another change.
   const isLive = given.length > 0 && given.every((flag) => needsStep([flag], 'live'));
-  if (!isLive && options['dryRun'] !== true)
+  const awaitsRestart = !isLive && options['dryRun'] !== true;
+  if (awaitsRestart && readRestartRecord(name)?.step === 'containers') await limitRolloutWait(api, kernelWaitOf(options));
+  if (awaitsRestart)
     await resumeRestart(name, output).catch((error: unknown) => {
       if (given.length === 0 || !hasCode(error, 'REGENT_ROLLED_BACK')) throw error;
       warn(`warning: ${errorMessageOf(error)}`);

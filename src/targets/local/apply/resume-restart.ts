@@ -12,8 +12,8 @@ import { upgradeLock } from '../upgrade/record.ts';
 import { readRestartRecord } from './restart-record.ts';
 import { readConfig } from '../access/cluster-files.ts';
 
-/** The holder of the lock may be waiting for busy kernels, and has its own deadlines. */
-const lockWaitMs = 86_400_000;
+/** The holder of the lock may be waiting for users' work, and has its own deadlines for all else. */
+const lockWaitMs = Infinity;
 
 /**
  * Waits for the change in progress, if there is one, and finishes it if its command was interrupted.

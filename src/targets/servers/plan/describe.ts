@@ -48,6 +48,10 @@ function settingChanges({ fleet, target: { deployment: after } }: Plan): readonl
   return [
     ...(before.version === after.version ? [] : [`change Regent from ${before.version} to ${after.version}, one host at a time`]),
     ...(before.image.tag === after.image.tag ? [] : [`replace the containers with ${after.image.tag}, one at a time`]),
+    // The containers of these releases cannot report their programs.
+    ...(before.image.tag !== after.image.tag && /^0\.[0-8]\./.test(before.version)
+      ? ['stop the terminals and SSH logins in those containers, without waiting for their programs']
+      : []),
     ...Object.keys({ ...before.values, ...after.values })
       .filter((flag) => before.values[flag] !== after.values[flag])
       .map((flag) => `change ${flag} from ${shown(before.values[flag])} to ${shown(after.values[flag])}`),

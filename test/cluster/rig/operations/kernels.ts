@@ -42,7 +42,7 @@ export function kernelTests(): void {
     assert.match(await regent('status'), new RegExp(`^${host.name} .* \\(1 busy\\)$`, 'm'));
 
     const { exitCode, stderr } = await tryRegent('drain', host.agent ?? '', '--timeout', '10s');
-    assert.match(stderr, /waiting up to 10 s for busy kernels on .*: long\.ipynb/);
+    assert.match(stderr, /waiting up to 10 s for work on .*: long\.ipynb/);
     assert.match(stderr, /warning: interrupting .*: long\.ipynb/);
     // The replacement may take longer than the timeout.
     if (exitCode !== 0) assert.match(stderr, /timed out/);

@@ -24,6 +24,15 @@ test('anything but a list is refused, and a huge one is truncated', () => {
   assert.equal(parseKernels(JSON.stringify({ kernels: Array.from({ length: 5_000 }, () => ({ id: 'a' })) }))?.length, 200);
 });
 
+test('a truncated list keeps what a removal waits for', () => {
+  const awaited = [
+    { id: 'r', notebook: 'r.ipynb', busy: false, isUnsavable: true },
+    { id: 'p', notebook: 'make in terminal 1', busy: true, isProgram: true },
+  ];
+  const kernels = [...Array.from({ length: 300 }, () => ({ id: 'a' })), ...awaited];
+  assert.deepEqual(parseKernels(JSON.stringify({ kernels }))?.slice(0, 2), awaited);
+});
+
 const roster = { version: [1, 2], placement: 'spread', hosts: [] } as const;
 const json = JSON.stringify({ ...roster, self: node.taskId });
 

@@ -37,6 +37,17 @@ describe('rebalancing', () => {
     assert.deepEqual([move?.container.taskId, move?.to], ['c-1', 'agent2']);
   });
 
+  test('prefers the container whose removal costs least, and takes one that has not answered last', () => {
+    const moved = (costs: Record<string, number>) => nextMove(on(0, 1, 1), offersOf(2), 'c-0', costs)?.container.taskId;
+    assert.deepEqual([moved({ 'c-1': 2, 'c-2': 1 }), moved({ 'c-1': 0, 'c-2': 1 }), moved({ 'c-2': 2 })], ['c-2', 'c-1', 'c-2']);
+  });
+
+  test('restores fault tolerance only if one agent holds too many members, and enough agents exist', () => {
+    const restores = (places: readonly number[], offered: number) => nextMove(on(...places), offersOf(offered), null)?.restoresTolerance;
+    assert.deepEqual([restores([0, 1, 1], 2), restores([0, 0, 0, 0, 1], 2)], [true, true]);
+    assert.deepEqual([restores([0, 0, 1, 1, 2], 3), restores([0, 0, 0], 1)], [false, false]);
+  });
+
   test('moves nothing if that would not improve the balance, or if there are no offers', () => {
     assert.equal(nextMove(on(1, 1, 0), offersOf(0), null), null);
     assert.equal(nextMove(on(1, 1, 0), [], null), null);

@@ -96,7 +96,8 @@ test(
 test('an inverse offer is deferred until ten minutes before the maintenance and dropped if it is rescinded earlier', (t) => {
   t.mock.timers.enable({ apis: ['setTimeout', 'Date'], now: 1_800_000_000_000 });
   const announced: string[] = [];
-  const announcer = deferInverseOffers(({ id }) => announced.push(id.value));
+  const started: string[] = [];
+  const announcer = deferInverseOffers(({ id }, hasStarted) => (hasStarted ? started : announced).push(id.value));
   const offer = (id: string, inMs: number): InverseOffer =>
     ({
       id: { value: id },
@@ -112,12 +113,14 @@ test('an inverse offer is deferred until ten minutes before the maintenance and 
     offer('month', 45 * 24 * 60 * minutesMs),
   ];
   hear({ type: 'INVERSE_OFFERS', inverse_offers: { inverse_offers: offers } });
-  assert.deepEqual(announced, ['now']);
+  assert.deepEqual([announced, started], [['now'], []]);
   hear({ type: 'RESCIND_INVERSE_OFFER', rescind_inverse_offer: { inverse_offer_id: { value: 'off' } } });
   t.mock.timers.tick(29 * minutesMs);
   assert.deepEqual(announced, ['now']);
   t.mock.timers.tick(2 * minutesMs);
-  assert.deepEqual(announced, ['now', 'later']);
+  assert.deepEqual([announced, started], [['now', 'later'], ['now']]);
+  t.mock.timers.tick(9 * minutesMs);
+  assert.deepEqual(started, ['now', 'later']);
   // 45 days exceeds the maximum delay of `setTimeout`.
   for (let day = 0; day < 44; day += 1) t.mock.timers.tick(24 * 60 * minutesMs);
   assert.deepEqual(announced, ['now', 'later']);

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { kernelWaitOf, untilMoved } from '../../../../src/targets/operations/kernel-wait.ts';
+import { kernelReporter, kernelWaitOf, untilMoved } from '../../../../src/targets/operations/kernel-wait.ts';
 import type { Output } from '../../../../src/util/output.ts';
 import { createEvent } from '../../../../src/domain/events/catalog.ts';
 import { maxKernelWaitMs } from '../../../../src/domain/jupyter/kernels.ts';
@@ -30,13 +30,21 @@ async function follow(quiet: boolean): Promise<{ lines: string[]; deadlines: unk
 
 test('busy kernels are named once, and waiting for them does not use up the deadline', async () => {
   const { lines, deadlines } = await follow(false);
-  assert.deepEqual([lines.length, lines[0]], [2, '  waiting up to 90 s for busy kernels on lab-1: work.ipynb\n']);
+  assert.deepEqual([lines.length, lines[0]], [2, '  waiting up to 90 s for work on lab-1: work.ipynb\n']);
   const [first, during, last] = deadlines;
   assert.ok(first !== undefined && during === undefined && last !== undefined && last !== first);
 });
 
 test('--quiet still warns of an interrupted kernel', async () => {
   assert.match((await follow(true)).lines.join(''), /^regent: warning: interrupting .*work\.ipynb\n$/);
+});
+
+test('a wait without a limit names the work, and says once how to end it', () => {
+  const lines: string[] = [];
+  const report = kernelReporter({ quiet: false, err: (line: string) => void lines.push(line) } as Output);
+  for (const label of ['make in terminal 1', 'make in terminal 1', 'rsync in an SSH login'])
+    report({ ...base, kernelWait: { taskId: 't', cause: 'rollout', kernels: [label] } } as unknown as ClusterStatus);
+  assert.match(lines.join(''), /^  waiting for work on lab-1: make in terminal 1\n.*--timeout.*\n  waiting .*: rsync in an SSH login\n$/);
 });
 
 test('--timeout sets the wait for kernels', () => {
