@@ -61,9 +61,9 @@ describe('up and doctor report the same cause', () => {
     {
       options: slow,
       fault: 'a program cannot be executed',
-      inject: "mv /usr/sbin/glusterd{,.kept}; echo '#!/missing/interpreter' | install /dev/stdin /usr/sbin/glusterd",
-      repair: 'mv /usr/sbin/glusterd{.kept,}',
-      report: /glusterd-agent\d cannot be executed[^]*glusterd: not found/,
+      inject: "mv /usr/bin/containerd{,.kept}; echo '#!/missing/interpreter' | install /dev/stdin /usr/bin/containerd",
+      repair: 'mv /usr/bin/containerd{.kept,}',
+      report: /containerd cannot be executed[^]*containerd: not found/,
     },
     {
       options: {},
