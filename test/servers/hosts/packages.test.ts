@@ -1,14 +1,14 @@
 /** The launcher's package installation, with real apt and systemd. */
 import assert from 'node:assert/strict';
+import { join } from 'node:path';
 import { after, before, test } from 'node:test';
-import { TestHost, type Launcher } from './test-host.ts';
+import { TestHost, thisCheckout } from './test-host.ts';
 
 let host: TestHost;
-let regent: Launcher;
 
 before(async () => {
   host = await TestHost.start('packages');
-  regent = await host.install();
+  await host.install();
 });
 after(() => host.destroy());
 
@@ -21,7 +21,7 @@ for (const { missing, unit, usersUnits } of [
   test(`installing ${missing} enables and starts nothing, and keeps ${usersUnits} enabled`, async () => {
     await host.sh(`systemctl enable ${usersUnits}; DEBIAN_FRONTEND=noninteractive dpkg --purge ${missing}`);
     const original = await enabledUnits();
-    const { exitCode, stderr } = await regent(['image']);
+    const { exitCode, stderr } = await host.run(['env', 'REGENT_STORAGE=replicated', join(thisCheckout, 'regent'), 'image']);
     assert.equal(exitCode, 0, stderr);
     assert.equal(await enabledUnits(), original);
     assert.equal(await host.sh(`systemctl show --value --property=ActiveState,UnitFileState ${unit}`), 'inactive\ndisabled\n');

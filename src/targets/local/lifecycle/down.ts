@@ -123,8 +123,8 @@ async function sweep(name: string): Promise<void> {
 }
 
 /**
- * Deletes the cluster's share and unpacked images. Runs outside the host-wide lock: deleting tens of thousands of files can take a minute, which
- * would block other clusters.
+ * Deletes the cluster's share and unpacked images. Runs outside the host-wide lock: deleting tens of thousands of files can take a
+ * minute, which would block other clusters.
  */
 async function removeLargeFolders(state: string): Promise<void> {
   const agents = join(state, 'agents');
