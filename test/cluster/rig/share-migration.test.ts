@@ -4,6 +4,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, mkdirSync, readFileSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
+import { text } from 'node:stream/consumers';
 import { after, before, test } from 'node:test';
 import { clusterPaths, readDescription, readFormerDescription, servicesFolder } from '../../../src/targets/local/description.ts';
 import { stopService } from '../../../src/targets/local/host/services.ts';
@@ -66,10 +67,10 @@ after(async () => {
 
 /** Starts `up`, and kills it once the condition holds. */
 async function killUpWhen(what: string, holds: () => boolean | Promise<boolean>): Promise<void> {
-  const child = spawn(process.execPath, [main, 'up', '--name', name], { stdio: 'ignore' });
-  const exit = once(child, 'exit');
-  await until(what, holds, 300_000, 10).finally(() => child.kill('SIGKILL'));
-  assert.deepEqual(await exit, [null, 'SIGKILL']);
+  const child = spawn(process.execPath, [main, 'up', '--name', name], { stdio: ['ignore', 'ignore', 'pipe'] });
+  const [exit, stderr] = [once(child, 'exit'), text(child.stderr)];
+  await until(what, async () => child.exitCode !== null || (await holds()), 300_000, 10).finally(() => child.kill('SIGKILL'));
+  assert.deepEqual(await exit, [null, 'SIGKILL'], await stderr);
 }
 
 const runs = async (pattern: string) => (await tryCommand('pgrep', ['-f', `^rsync ${pattern}${incoming}`])).exitCode === 0;

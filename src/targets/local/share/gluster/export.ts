@@ -1,5 +1,5 @@
 /** Reads a local GlusterFS volume for a copy. A brick alone may lack changes that have not healed, so the copy goes through a client. */
-import { existsSync, mkdirSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { MachineError } from '../../../../domain/errors.ts';
 import { volume } from '../../../../provision/bricks.ts';
@@ -26,11 +26,11 @@ const clientOptions = [
 export function volumeSource(cluster: LocalCluster): ShareSource {
   const [agent] = cluster.agents;
   if (agent === undefined) throw new MachineError('a local cluster needs at least one agent');
-  const folder = join(cluster.runDir, 'export');
-  mkdirSync(folder, { recursive: true });
+  // `enterGluster` has a /run of its own.
+  const folder = '/run/export';
   const client = `glusterfs --log-level=WARNING --volfile-server=${agent.address} --volfile-id=/${volume} '${clientOptions.join("' '")}'`;
   // Without the check, a client that had failed would leave an empty folder to copy.
-  const script = `${client} "$0" && mountpoint -q "$0" && exec "$@"`;
+  const script = `mkdir -p "$0" && ${client} "$0" && mountpoint -q "$0" && exec "$@"; echo cannot mount the volume >&2; exit 1`;
   return { folder, wrapper: [agentFolders(cluster, agent).enterGluster, 'sh', '-c', script, folder] };
 }
 
