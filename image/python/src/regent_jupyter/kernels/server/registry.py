@@ -19,6 +19,8 @@ READ_TIMEOUT_S, HOSTS_TIMEOUT_S = 1, 0.3
 # A share that hangs or is full must not prevent a start.
 RECORD_TIMEOUT_S = 1
 START_TIMEOUT_S = 60
+# How long after a start of the cluster its spread kernels wait for the followers.
+FOLLOWERS_TIMEOUT_S = 20
 
 
 class Registry:
@@ -37,6 +39,7 @@ class Registry:
         self._starting: set[str] = set()
         self._opening: asyncio.Task[None] | None = None
         self._reading: asyncio.Task[None] | None = None
+        self._followers: asyncio.Task[object] | None = None
         self._is_open = False
         self._list: open_list.OpenList | None = None
 
@@ -171,6 +174,11 @@ class Registry:
         answers = spawn(self._until(lambda: all(host.was_tried for host in self._hosts.values())))
         await asyncio.gather(asyncio.wait([reading], timeout=READ_TIMEOUT_S), asyncio.wait([answers], timeout=HOSTS_TIMEOUT_S))
         self._is_open = True
+        # The cluster has restarted. Its leader is ready first, but lacks the memory for the variables of all containers.
+        former_hosts = self._counts().keys()
+        if self._spreads and len(former_hosts) > 1 and former_hosts.isdisjoint(self._hosts):
+            are_ready = self._until(lambda: all(host.accepts and host.is_connected for host in self._hosts.values()))
+            self._followers = spawn(asyncio.wait([spawn(are_ready)], timeout=FOLLOWERS_TIMEOUT_S))
         for record in list(self.records.values()):
             self.on_adopt(record)
         self._update_list()
@@ -203,6 +211,8 @@ class Registry:
 
     async def _place(self, record: Json) -> None:
         spreads = self._spreads and record["kind"] == "kernel"
+        if spreads and self._followers and record["host"] is not None:
+            await asyncio.shield(self._followers)
         host = await placement.choose(self._hosts[self._own], list(self._hosts.values()), spreads, self._counts)
         record["host"] = host.task_id
 
