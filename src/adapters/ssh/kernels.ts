@@ -66,7 +66,7 @@ export async function hasKernelSupervisor(pool: ConnectionPool, node: Node, sign
   return (await pool.run(node, 'checking for a kernel supervisor', script('kernels', 'supported'), signal)) !== '';
 }
 
-export function kernelCommands(pool: ConnectionPool): Pick<NodeShell, 'listKernels' | 'saveKernels' | 'endKernels'> {
+export function kernelCommands(pool: Pick<ConnectionPool, 'run'>): Pick<NodeShell, 'listKernels' | 'saveKernels' | 'endKernels'> {
   const invalid = (node: Node): never => {
     throw new RegentError('REGENT_NODE_FAILED', `the kernel supervisor in ${node.taskId} sent an invalid response`);
   };

@@ -18,6 +18,8 @@ export interface LocalPlan {
   readonly versions: { readonly from: string | null; readonly to: string } | null;
   /** Set if the whole cluster stops, which cannot be rolled back. */
   readonly stopsCluster?: true;
+  /** Whether the start after that stop moves the share from GlusterFS to a folder. */
+  readonly movesShare?: boolean;
   /** Whether settings change that take effect at once. */
   readonly changesLive?: boolean;
   /** The services to restart, in this order. Those of one group restart together. */
@@ -51,18 +53,23 @@ export function planUpgrade(
   return { versions, restarts, replacesContainers: true, resumes };
 }
 
-export function planStopAndStart(versions: LocalPlan['versions'], isResumed: boolean): LocalPlan {
-  return { versions, stopsCluster: true, restarts: [], replacesContainers: false, resumes: isResumed ? { step: 'services' } : null };
+export function planStopAndStart(versions: LocalPlan['versions'], isResumed: boolean, movesShare = false): LocalPlan {
+  const resumes = isResumed ? ({ step: 'services' } as const) : null;
+  return { versions, stopsCluster: true, movesShare, restarts: [], replacesContainers: false, resumes };
 }
 
 /** The steps of an upgrade, without those of the rollout, which the daemon plans. */
-export function describeUpgrade({ stopsCluster, restarts, resumes }: LocalPlan): readonly string[] {
+export function describeUpgrade({ stopsCluster, movesShare, restarts, resumes }: LocalPlan): readonly string[] {
   const prepare = resumes === null ? ['install this version and its node image beside the running ones'] : [];
   if (stopsCluster)
     return [
       ...prepare,
-      `save the etcd keys and stop the cluster${resumes === null ? '' : ', if it still runs'}; Jupyter goes offline and its kernels stop`,
-      'start the cluster with the same files, etcd keys, tokens and settings',
+      "wait for busy kernels and running jobs, then save the kernels' variables",
+      `save the etcd keys and stop the cluster${resumes === null ? '' : ', if it still runs'}; Jupyter is down until it has started again`,
+      ...(movesShare === true
+        ? ['move the files from GlusterFS to a folder, by copying and comparing them; Jupyter is down meanwhile']
+        : []),
+      'start the cluster with the same files, variables, etcd keys, tokens and settings',
     ];
   if (resumes !== null) return [`resume the unfinished upgrade at its ${resumes.step} step`];
   return [...prepare, ...restarts.map((group) => `restart ${group.join(', ')}`)];

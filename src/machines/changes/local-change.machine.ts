@@ -1,6 +1,9 @@
 /**
  * Carries out the plan of an `upgrade` or an `apply` on a local cluster: first the services, then the containers, and last what a start
  * reads. Each phase is recorded before it begins and is safe to repeat, so the next command continues an interrupted change.
+ *
+ * An upgrade that stops the cluster first waits for the users' work, while the cluster serves. It then suspends the service, so that no
+ * cell or job can start, and saves the variables again. If work has started in between, it resumes the service and waits again.
  */
 import { and, assign, setup } from 'xstate';
 import { codeOf, isRolloutLost, type Ending, type LocalPlan, type Progress } from '../../domain/changes/local-plan.ts';
@@ -17,6 +20,11 @@ export interface Position {
   readonly group: readonly string[];
 }
 
+export interface Survey {
+  /** Whether a stop must wait, which it never does after the operator's timeout. */
+  readonly hasWork: boolean;
+}
+
 interface Context extends Ending {
   readonly plan: LocalPlan;
   readonly side: Position['side'];
@@ -29,10 +37,19 @@ type Failed = { readonly error: unknown };
 const seeLogs = 'Check `./regent status` and `./regent logs`.';
 const position = ({ context: { side, queue } }: { readonly context: Context }): Position => ({ side, group: queue[0] ?? [] });
 
-/** A state that runs one step. */
-const step = <const Src extends string, const Done, const Failure>(src: Src, waitsFor: string, onDone: Done, onError: Failure) => ({
+/** The step that timed out may still act, so nothing is rolled back. */
+const after = { localChangeMs: { target: '#localChange.unfinished', actions: 'noteTimeout' } } as const;
+
+/** A state that runs a step without a deadline, because that waits for the users' work. */
+const openStep = <const Src extends string, const Done, const Failure>(src: Src, waitsFor: string, onDone: Done, onError: Failure) => ({
   meta: waiting(waitsFor, seeLogs),
   invoke: { id: src, src, input: position, onDone, onError },
+});
+
+/** A state that runs one step. */
+const step = <const Src extends string, const Done, const Failure>(src: Src, waitsFor: string, onDone: Done, onError: Failure) => ({
+  ...openStep(src, waitsFor, onDone, onError),
+  after,
 });
 
 const giveUp = { target: '#localChange.unfinished', actions: withEvent('noteProblem') } as const;
@@ -40,6 +57,8 @@ const rollBack = { target: '#localChange.rollingBack', actions: withEvent('noteF
 /** A held lock says nothing about the change. */
 const whenBusy = { ...giveUp, guard: withEvent('isBusy') } as const;
 const orRollBack = [whenBusy, rollBack] as const;
+const refuse = { target: '#localChange.refused', actions: withEvent('noteProblem') } as const;
+const cancelStop = { target: '#localChange.cancellingStop', actions: withEvent('noteProblem') } as const;
 
 /** A failed step of a rollback does not keep the other services from returning. */
 const undo = <const Src extends string, const Next extends string>(src: Src, waitsFor: string, next: Next) =>
@@ -57,6 +76,7 @@ const recording = <const Next extends string>(phase: Progress['step'], next: Nex
     onDone: next,
     onError: giveUp,
   },
+  after,
 });
 
 export const localChangeMachine = setup({
@@ -70,12 +90,20 @@ export const localChangeMachine = setup({
     verifyServices: promiseSlot<unknown, Position>('verifyServices'),
     replaceContainers: promiseSlot<unknown, Position>('replaceContainers'),
     restoreContainers: promiseSlot<unknown, Position>('restoreContainers'),
+    evacuate: promiseSlot<unknown, Position>('evacuate'),
+    findWork: promiseSlot<Survey, Position>('findWork'),
+    suspendService: promiseSlot<unknown, Position>('suspendService'),
+    saveVariables: promiseSlot<Survey, Position>('saveVariables'),
+    checkRoom: promiseSlot<unknown, Position>('checkRoom'),
+    resumeService: promiseSlot<unknown, Position>('resumeService'),
     stopCluster: promiseSlot<unknown, Position>('stopCluster'),
     commit: promiseSlot<unknown, Position>('commit'),
     clearRecord: promiseSlot<unknown, Position>('clearRecord'),
   },
   guards: {
     stopsCluster: ({ context }) => context.plan.stopsCluster === true,
+    resumesStop: ({ context: { plan } }) => plan.stopsCluster === true && plan.resumes !== null,
+    hasWork: (_, { output }: { readonly output: Survey }) => output.hasWork,
     resumesAt: ({ context }, phase: Progress['step']) => context.plan.resumes?.step === phase,
     changesLive: ({ context }) => context.plan.changesLive === true,
     changesServices: ({ context: { plan } }) => plan.versions !== null || plan.restarts.length > 0,
@@ -111,21 +139,21 @@ export const localChangeMachine = setup({
     hasTouchedServices: plan.resumes !== null,
   }),
   output: ({ context: { outcome, failure, problem, hasTouchedServices } }) => ({ outcome, failure, problem, hasTouchedServices }),
-  // The step that timed out may still act, so nothing is rolled back.
-  after: { localChangeMs: { target: '.unfinished', actions: 'noteTimeout' } },
   initial: 'preparing',
   states: {
     preparing: step(
       'prepare',
       'the new version or image to be installed',
       [
-        { guard: 'stopsCluster', target: 'stoppingCluster' },
+        // The interrupted command may have suspended the service, or removed a part of the cluster.
+        { guard: 'resumesStop', target: 'stoppingCluster' },
+        { guard: 'stopsCluster', target: 'awaitingWork' },
         { guard: { type: 'resumesAt', params: 'containers' }, target: 'replacingContainers' },
         { guard: { type: 'resumesAt', params: 'commit' }, target: 'committing' },
         { guard: { type: 'resumesAt', params: 'rollback' }, target: 'rollingBack' },
         { target: 'switchingServices' },
       ],
-      { target: 'refused', actions: withEvent('noteProblem') },
+      [{ ...giveUp, guard: 'resumesStop' }, refuse],
     ),
     switchingServices: {
       entry: { type: 'turnTo', params: 'to' },
@@ -147,25 +175,57 @@ export const localChangeMachine = setup({
       initial: 'recording',
       states: {
         recording: recording('containers', 'rollingOut'),
-        rollingOut: step('replaceContainers', "the daemon's rollout", '#localChange.committing', [
+        rollingOut: openStep('replaceContainers', "the daemon's rollout", '#localChange.committing', [
           { ...rollBack, guard: withEvent('isRolloutLost') },
           giveUp,
         ]),
       },
     },
+    awaitingWork: {
+      description: 'The cluster serves, and nothing is recorded, so an interruption changes nothing.',
+      initial: 'evacuating',
+      states: {
+        evacuating: openStep('evacuate', 'cells and jobs to finish, and the kernels to save their variables', 'pollingKernels', refuse),
+        pollingKernels: {
+          description: 'Work may have started in one container while the upgrade waited for another.',
+          ...step(
+            'findWork',
+            'the containers to list their kernels',
+            [{ guard: withEvent('hasWork'), target: 'evacuating' }, { target: '#localChange.stoppingCluster' }],
+            refuse,
+          ),
+        },
+      },
+    },
     stoppingCluster: {
-      description: 'An upgrade to a newer stored format stops the whole cluster, and its commit starts it again.',
+      description: 'An upgrade that migrates stored data stops the whole cluster, and its commit starts it again.',
       initial: 'recording',
       states: {
-        recording: recording('services', 'stopping'),
+        recording: recording('services', 'suspendingService'),
+        suspendingService: step('suspendService', 'the gateway and the daemons to stop', 'savingVariables', cancelStop),
+        savingVariables: openStep(
+          'saveVariables',
+          'the kernels to save their variables',
+          [{ guard: withEvent('hasWork'), target: '#localChange.cancellingStop' }, { target: 'checkingRoom' }],
+          cancelStop,
+        ),
+        checkingRoom: step('checkRoom', 'the files to be measured', 'stopping', cancelStop),
         stopping: step('stopCluster', "etcd's keys to be saved and the cluster to stop", '#localChange.committing', [
-          {
-            guard: withEvent('isStopRefused'),
-            target: '#localChange.clearingRecord',
-            actions: [withEvent('noteProblem'), { type: 'endAs', params: 'refused' }],
-          },
+          { ...cancelStop, guard: withEvent('isStopRefused') },
           giveUp,
         ]),
+      },
+    },
+    cancellingStop: {
+      initial: 'resumingService',
+      states: {
+        resumingService: step('resumeService', 'the gateway and the daemons to start', 'clearingRecord', giveUp),
+        clearingRecord: step(
+          'clearRecord',
+          'the record to be deleted',
+          [{ guard: 'hasProblem', target: '#localChange.refused' }, { target: '#localChange.awaitingWork' }],
+          giveUp,
+        ),
       },
     },
     committing: {
@@ -192,7 +252,10 @@ export const localChangeMachine = setup({
         choosingLive: { always: [{ guard: 'changesLive', target: 'restoringLiveSettings' }, { target: 'choosingContainers' }] },
         restoringLiveSettings: undo('setLive', 'the settings that need no restart', 'choosingContainers'),
         choosingContainers: { always: [{ guard: 'replacesContainers', target: 'restoringContainers' }, { target: 'restored' }] },
-        restoringContainers: undo('restoreContainers', 'containers with the previous image and settings', 'restored'),
+        restoringContainers: openStep('restoreContainers', 'containers with the previous image and settings', 'restored', [
+          whenBusy,
+          { target: 'restored', actions: withEvent('noteProblem') },
+        ]),
         restored: { meta: stable(), type: 'final' },
       },
       onDone: [
@@ -208,7 +271,6 @@ export const localChangeMachine = setup({
       [
         { guard: { type: 'endedAs', params: 'applied' }, target: 'applied' },
         { guard: { type: 'endedAs', params: 'rolledBack' }, target: 'rolledBack' },
-        { guard: { type: 'endedAs', params: 'refused' }, target: 'refused' },
         { target: 'rollbackFailed' },
       ],
       giveUp,

@@ -6,7 +6,7 @@ export const limits = {
   deployStepMs: 3_600_000,
   /** Deadline of a deployment step that may copy all data, such as the healing of a new brick. */
   deployTransferMs: 7 * 86_400_000,
-  /** Deadline of a whole `upgrade` or `apply`, which may wait for busy kernels. Its steps have shorter deadlines for all else. */
+  /** Last resort for a step of an `upgrade` or `apply`, which has shorter deadlines of its own. A wait for users' work has none. */
   localChangeMs: 7 * 86_400_000,
   /** Deadline from ACCEPT to TASK_RUNNING. The image is already on the agent, so this covers only Docker's start and Calico's setup. */
   launchMs: 60_000,

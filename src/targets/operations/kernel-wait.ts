@@ -1,6 +1,6 @@
 /** Follows an operation that removes containers, and reports what happens to their kernels. */
 import type { ApiClient } from '../../api/client.ts';
-import type { EventCode } from '../../domain/events/catalog.ts';
+import type { EventCode, RegentEvent } from '../../domain/events/catalog.ts';
 import { describeKernels, describeMissingSpace, describeWaiting, maxKernelWaitMs } from '../../domain/jupyter/kernels.ts';
 import type { ClusterStatus } from '../../domain/monitoring/status.ts';
 import type { Options } from '../../config/options.ts';
@@ -15,6 +15,8 @@ export interface KernelWaitRequest {
 
 export type Until = (isDone: (status: ClusterStatus) => boolean) => Promise<ClusterStatus>;
 
+type WaitStatus = Pick<ClusterStatus, 'kernelWait' | 'containers'>;
+
 const outcomes: readonly EventCode[] = [
   'kernel.interrupted',
   'kernel.saved',
@@ -28,7 +30,7 @@ export function kernelWaitOf(options: Options): KernelWaitRequest {
   return timeoutMs === Infinity ? {} : { kernelWaitMs: Math.min(Math.ceil(timeoutMs), maxKernelWaitMs) };
 }
 
-export function describeKernelWait({ kernelWait, containers }: ClusterStatus): string | null {
+export function describeKernelWait({ kernelWait, containers }: WaitStatus): string | null {
   if (kernelWait === undefined) return null;
   const { taskId, cause, kernels, timeoutMs, isSaving, missingMib } = kernelWait;
   const name = containers.find((container) => container.taskId === taskId)?.name ?? taskId;
@@ -41,27 +43,27 @@ export function describeKernelWait({ kernelWait, containers }: ClusterStatus): s
   return `${waiting} for ${awaited} on ${name}: ${describeKernels(kernels)}`;
 }
 
-const isUnlimited = ({ kernelWait: wait }: ClusterStatus): boolean =>
+const isUnlimited = ({ kernelWait: wait }: WaitStatus): boolean =>
   wait !== undefined && wait.timeoutMs === undefined && wait.isSaving !== true && wait.cause !== 'maintenance';
 
 const unlimitedAdvice = 'This wait has no limit. Stop that work or shut down its kernel, or repeat the command with --timeout to end it.';
 
-/** Returns a status listener that prints the waits for work and their outcomes. `--quiet` does not hide lost work. */
-export function kernelReporter(output: Output): (status: ClusterStatus) => void {
+/** Prints an event if it is the outcome of a wait for work. `--quiet` does not hide lost work. */
+export function printOutcome({ code, fields, severity, sentence }: RegentEvent, output: Output): void {
+  if (!outcomes.includes(code)) return;
+  if (code === 'kernel.variables_lost')
+    for (const [k, name] of fields.variables.entries())
+      output.noteLost?.({ kernel: fields.kernels[k] ?? '', name, reason: fields.reasons[k] ?? '' });
+  if (severity !== 'info') warn(output, sentence);
+  else if (!output.quiet) output.err(`  ${sentence}\n`);
+}
+
+/** Returns a listener that prints each wait for work once. */
+export function waitReporter(output: Output): (status: WaitStatus) => void {
   // A wait for space alternates with attempts to save.
   const shown = new Set<string>();
-  let printedMs: number | undefined;
   let isAdvised = false;
   return (status) => {
-    for (const { atMs, code, fields, severity, sentence } of status.decisions) {
-      if (atMs <= (printedMs ?? Infinity) || !outcomes.includes(code)) continue;
-      if (code === 'kernel.variables_lost')
-        for (const [k, name] of fields.variables.entries())
-          output.noteLost?.({ kernel: fields.kernels[k] ?? '', name, reason: fields.reasons[k] ?? '' });
-      if (severity !== 'info') warn(output, sentence);
-      else if (!output.quiet) output.err(`  ${sentence}\n`);
-    }
-    printedMs = status.decisions.at(-1)?.atMs ?? printedMs ?? 0;
     const waiting = describeKernelWait(status);
     if (waiting === null) return shown.clear();
     if (!shown.has(waiting) && !output.quiet) output.err(`  ${waiting}\n`);
@@ -69,6 +71,17 @@ export function kernelReporter(output: Output): (status: ClusterStatus) => void 
     if (isAdvised || output.quiet || !isUnlimited(status)) return;
     isAdvised = true;
     output.err(`  ${unlimitedAdvice}\n`);
+  };
+}
+
+/** Returns a status listener that prints the waits for work and their outcomes. */
+export function kernelReporter(output: Output): (status: ClusterStatus) => void {
+  const reportWait = waitReporter(output);
+  let printedMs: number | undefined;
+  return (status) => {
+    for (const event of status.decisions) if (event.atMs > (printedMs ?? Infinity)) printOutcome(event, output);
+    printedMs = status.decisions.at(-1)?.atMs ?? printedMs ?? 0;
+    reportWait(status);
   };
 }
 

@@ -1,5 +1,5 @@
 import { exitOnInterrupt } from '../../util/interrupted.ts';
-import type { Output } from '../../util/output.ts';
+import { warn, type Output } from '../../util/output.ts';
 
 export interface UpgradePlan {
   readonly name: string;
@@ -18,7 +18,19 @@ export interface UpgradePlan {
 /** Shows a plan, and returns whether to run it. */
 export type ApproveUpgrade = (plan: UpgradePlan) => boolean;
 
-export async function runIfApproved(plan: UpgradePlan, approve: ApproveUpgrade, output: Output): Promise<UpgradePlan> {
+/** Adds the note that terminals will stop. With `--json` the plan is printed only at the end, so the note is also a warning. */
+export function announceTerminals(plan: UpgradePlan, output: Output): UpgradePlan {
+  // Containers up to 0.8.0 do not report what their terminals run, so nothing waits for it.
+  const isBlind = plan.from === null || /^0\.[0-8]\./.test(plan.from);
+  if (plan.strategy === 'none' || (!isBlind && plan.strategy !== 'restart')) return plan;
+  const moment = plan.strategy === 'restart' ? 'with the cluster' : 'when their containers are replaced';
+  const note = `Terminals and SSH logins will stop ${moment}.${isBlind ? ' The upgrade does not wait for the programs in them.' : ''}`;
+  if (output.json) warn(output, note);
+  return { ...plan, notes: [note, ...plan.notes] };
+}
+
+export async function runIfApproved(proposed: UpgradePlan, approve: ApproveUpgrade, output: Output): Promise<UpgradePlan> {
+  const plan = announceTerminals(proposed, output);
   if (approve(plan)) {
     exitOnInterrupt(output.err, 'Repeat the command to resume the upgrade.');
     await plan.run?.();

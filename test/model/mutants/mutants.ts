@@ -1574,6 +1574,13 @@ export const mutants: readonly Mutant[] = [
   ),
   machine(
     'changes/local-change',
+    'stop-ignores-late-work',
+    'an upgrade stops the cluster although a cell has started since its wait',
+    "target: '#localChange.cancellingStop' }, { target: 'checkingRoom' }",
+    "target: 'checkingRoom' }, { target: 'checkingRoom' }",
+  ),
+  machine(
+    'changes/local-change',
     'rollback-resumed-as-commit',
     'an interrupted rollback is continued by saving the new settings',
     "params: 'rollback' }, target: 'rollingBack'",

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { initialTransition, transition } from 'xstate';
 import { errorOf, planSettings, planStopAndStart, planUpgrade, type LocalPlan, type Progress } from '../../../src/domain/changes/local-plan.ts';
 import { RegentError } from '../../../src/domain/errors.ts';
-import { localChangeMachine } from '../../../src/machines/changes/local-change.machine.ts';
+import { localChangeMachine, type Survey } from '../../../src/machines/changes/local-change.machine.ts';
 import { describeStatechart } from './statechart.ts';
 
 const versions = { from: '1', to: '2' };
@@ -30,13 +30,14 @@ const codesOf: Record<string, readonly string[]> = {
   stopCluster: ['KEYS_NOT_SAVED', 'BUSY', 'MACHINE'],
 };
 const failuresOf = (slot: string) => (codesOf[slot] ?? ['NOT_WHOLE', 'BUSY']).map(failure);
+const answersOf = (slot: string) => (['findWork', 'saveVariables'].includes(slot) ? [{ hasWork: false }, { hasWork: true }] : [undefined]);
 const slots = Object.keys(localChangeMachine.implementations.actors);
 const resumptions = [null, ...(['services', 'containers', 'commit', 'rollback'] as const).map((step) => ({ step, failure: 'earlier' }))];
 
 describeStatechart(localChangeMachine, {
   inputs: Object.values(changes).flatMap(([plan, storesStep]) => (storesStep ? resumptions.map(plan) : plan(null))),
   events: () => [],
-  answers: Object.fromEntries(slots.map((slot) => [slot, () => [undefined]])),
+  answers: Object.fromEntries(slots.map((slot) => [slot, () => answersOf(slot)])),
   failures: Object.fromEntries(slots.map((slot) => [slot, () => failuresOf(slot)])),
   shape: ({ failure: _, problem, ...rest }) => [rest, problem === null],
   rests: [],
@@ -46,7 +47,24 @@ describeStatechart(localChangeMachine, {
   laws: {
     'begins each phase only once it is recorded': () => ({ started, answered }) => {
       for (const { id } of started)
-        if (['replaceContainers', 'stopCluster', 'commit'].includes(id)) assert.equal(answered?.id, 'record', `${id} is not recorded`);
+        if (['replaceContainers', 'suspendService', 'commit'].includes(id)) assert.equal(answered?.id, 'record', `${id} is not recorded`);
+    },
+    'stops the cluster only after a save that no new work could follow, and a check of the room': () => {
+      let succeeded: string[] = [];
+      return ({ move, answered, started }) => {
+        const isClear = move?.kind === 'answer' && (move.output as Survey | undefined)?.hasWork !== true;
+        if (answered !== null) succeeded = isClear ? [...succeeded, answered.id] : [];
+        if (started.some(({ id }) => id === 'stopCluster')) assert.deepEqual(succeeded.slice(-3), ['suspendService', 'saveVariables', 'checkRoom']);
+      };
+    },
+    'waits for work only while the cluster serves, and never gives that wait up by itself': () => {
+      let isSuspended = false;
+      return ({ move, answered, started, stopped }) => {
+        if (answered?.id === 'resumeService' && move?.kind === 'answer') isSuspended = false;
+        isSuspended ||= started.some(({ id }) => id === 'suspendService');
+        if (started.some(({ id }) => id === 'evacuate')) assert.ok(!isSuspended);
+        if (answered === null) assert.ok(!stopped.some(({ id }) => ['evacuate', 'replaceContainers', 'restoreContainers'].includes(id)));
+      };
     },
     'never rolls back what it has begun to commit': () => ({ from, to }) => {
       if (from.matches('committing')) assert.ok(!to.matches('rollingBack'));
@@ -60,6 +78,8 @@ type Parts = Partial<Record<'live' | 'files' | 'daemon' | 'gateway' | 'container
 interface World {
   readonly parts: Parts;
   readonly record: Progress | null;
+  /** Whether the gateway or a daemon is stopped. */
+  readonly isSuspended: boolean;
 }
 
 function partsOf({ stopsCluster, changesLive, restarts, replacesContainers }: LocalPlan): Parts {
@@ -69,7 +89,7 @@ function partsOf({ stopsCluster, changesLive, restarts, replacesContainers }: Lo
 }
 
 /** The world after a step has succeeded. */
-function effectOf(plan: LocalPlan, { parts, record }: World, slot: string, input: Progress & { side: Version; group: string[] }): World {
+function effectOf(plan: LocalPlan, { parts, record, isSuspended }: World, slot: string, input: Progress & { side: Version; group: string[] }): World {
   const changed: Parts | undefined = {
     setLive: { live: input.side },
     configure: { files: input.side },
@@ -79,7 +99,11 @@ function effectOf(plan: LocalPlan, { parts, record }: World, slot: string, input
     stopCluster: { daemon: parts.daemon === 'to' ? ('to' as const) : ('mixed' as const) },
     commit: { saved: 'to' as const, ...(plan.stopsCluster && { daemon: 'to' as const }) },
   }[slot];
-  return { parts: { ...parts, ...changed }, record: slot === 'record' ? input : slot === 'clearRecord' ? null : record };
+  return {
+    parts: { ...parts, ...changed },
+    record: slot === 'record' ? input : slot === 'clearRecord' ? null : record,
+    isSuspended: { suspendService: true, resumeService: false, commit: false }[slot] ?? isSuspended,
+  };
 }
 
 /** A step that is interrupted or fails may have done nothing, a part of its work, or all of it. */
@@ -107,7 +131,7 @@ function runCommand(plan: LocalPlan, start: World, isReliable: boolean) {
     const [slot, child] = Object.entries(snapshot.children)[0] ?? assert.fail('no step runs');
     const next = (event: object) => transition(localChangeMachine, snapshot, event as never)[0];
     const done = effectOf(plan, world, slot, child?.getSnapshot().input);
-    visit(next({ type: `xstate.done.actor.${slot}`, actorId: slot }), done);
+    for (const output of answersOf(slot)) visit(next({ type: `xstate.done.actor.${slot}`, actorId: slot, output }), done);
     if (isReliable) return;
     interrupted.push(...partialEffects(world, done));
     for (const error of failuresOf(slot))
@@ -126,7 +150,7 @@ for (const [title, [planOf, storesStep]] of Object.entries(changes).filter(([eac
   test(`${title}: whichever steps fail or are interrupted, the cluster ends with all old or all new, and the last message says which`, () => {
     const worlds = new Map<string, World>();
     const add = (world: World): unknown => worlds.set(JSON.stringify(world), world);
-    add({ parts: partsOf(planOf(null)), record: null });
+    add({ parts: partsOf(planOf(null)), record: null, isSuspended: false });
     const outcomes = new Set<string>();
     for (const [key, start] of worlds) {
       const plan = planOf(storesStep ? start.record : null);
@@ -135,12 +159,14 @@ for (const [title, [planOf, storesStep]] of Object.entries(changes).filter(([eac
       for (const { world, outcome, message } of ended) {
         outcomes.add(outcome);
         const [claim, where] = [claimOf(message), `from ${key}: "${message}" with ${JSON.stringify(world)}`];
+        if (outcome !== 'unfinished') assert.ok(!world.isSuspended, where);
         if (claim !== null) assert.deepEqual([new Set(Object.values(world.parts)), world.record], [new Set([claim]), null], where);
         else if (outcome === 'refused') assert.deepEqual(world.parts, start.parts, where);
         else assert.match(message, /is unfinished|some of the new ones may remain/, where);
       }
       // Without a record, or once the settings of a rollout are saved, a further command is another change.
       const open = [...interrupted, ...ended.filter(({ outcome }) => outcome === 'unfinished').map(({ world }) => world)];
+      for (const world of open) assert.ok(!world.isSuspended || world.record !== null, 'nothing would resume the service');
       for (const world of open) if (world.record !== null && (storesStep || world.parts.saved === 'from')) add(world);
     }
     assert.ok(outcomes.has('applied') && outcomes.has('unfinished') && (outcomes.has('rolledBack') || !storesStep || planOf(null).stopsCluster));

@@ -16,7 +16,7 @@ const willRun = (files: RegExp): boolean => process.argv.some((argument) => argu
 
 const commits = [
   ...(willRun(/hosts\/stopped-releases$/) ? olderReleasesToOpen : []),
-  ...(willRun(/\/journey\/|hosts\/upgrade-rolling$/) ? [lastRelease] : []),
+  ...(willRun(/\/journey\/|rig\/upgrade$|hosts\/upgrade-rolling$/) ? [lastRelease] : []),
 ].map(({ commit }) => commit);
 const systems = ([12, 13] as const).filter((system) => willRun(system === 12 ? /test\/servers\// : /hosts\/debian-13$/));
 const bases = systems.map((system) => baseArchive(system).catch(reportFailure));

@@ -44,7 +44,7 @@ export function writeUpgradeRecord(name: string, record: UpgradeRecord | null): 
   else writeDurably(upgradeRecordFile(name), JSON.stringify(record), 0o600);
 }
 
-/** Exists from the moment that an upgrade by restart stops the cluster until the cluster has started again. */
+/** Exists from the moment that an upgrade by restart suspends the service until the cluster has started again. */
 export const restartMarker = (name: string): string => join(clusterPaths(name).state, 'upgrade-restart');
 
 /** The lock that an upgrade, or an `apply` that restarts services, holds from its start to its end. */

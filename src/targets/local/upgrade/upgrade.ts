@@ -10,6 +10,7 @@ import { readDescription, requireKnownState, type LocalCluster } from '../descri
 import { withLock } from '../../../util/lock.ts';
 import { chooseStrategy, etcdMinorOf } from '../../../provision/versions/compatibility.ts';
 import { commandVersion, checkEtcdChoice } from '../../../provision/versions/manifest.ts';
+import { needsShareMigration } from '../share/migration.ts';
 import { versions } from '../versions/store.ts';
 import { readConfig } from '../access/cluster-files.ts';
 import { requireRoot } from '../../../util/require-root.ts';
@@ -38,7 +39,7 @@ export async function upgradeLocal(name: string, options: Options, output: Outpu
 
 async function planLocal(name: string, wait: KernelWaitRequest, output: Output): Promise<UpgradePlan> {
   requireKnownState(name);
-  if (canResumeRestart(name)) return stopAndStart(name, null, output);
+  if (canResumeRestart(name)) return stopAndStart(name, null, wait, output);
   // If the daemon does not respond, the health check reports it.
   await settlePendingChange(name).catch(() => undefined);
   const cluster = readDescription(name);
@@ -55,15 +56,16 @@ async function planLocal(name: string, wait: KernelWaitRequest, output: Output):
   checkEtcdChoice(running?.id, (warning) => output.err(`regent: ${warning}\n`));
   const withAdvice = (plan: UpgradePlan): UpgradePlan =>
     plan.strategy === 'none' ? plan : { ...plan, notes: [...plan.notes, ...egressModeAdvice(cluster)] };
-  if (running === null) return withAdvice(await planRestart(cluster, null, output));
+  if (running === null) return withAdvice(await planRestart(cluster, null, wait, output));
   const strategy = chooseStrategy(
     { ...running, etcdMinor: etcdMinorOf(versions.path(running.id)) },
     { id: commandVersion(), formats, etcdMinor: etcdMinorOf(installationRoot) },
     Object.keys(config).filter((key) => !settingSpecs.some(({ flag }) => flag === key)),
   );
-  return withAdvice(
-    await (strategy === 'restart' ? planRestart(cluster, running.id, output) : planRolling(cluster, running.id, wait, output)),
-  );
+  // Regent cannot restart a user's own Mesos agents, so there the share moves at the next `up`.
+  const movesShare = needsShareMigration(cluster) && cluster.mesos !== 'external';
+  const plan = strategy === 'restart' || movesShare ? planRestart : planRolling;
+  return withAdvice(await plan(cluster, running.id, wait, output));
 }
 
 function egressModeAdvice({ name, egressMode }: LocalCluster): readonly string[] {

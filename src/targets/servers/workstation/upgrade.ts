@@ -7,7 +7,7 @@ import { shareCacheAdvice } from '../plan/share-cache.ts';
 import { UsageError } from '../../../domain/errors.ts';
 import type { Options } from '../../../config/options.ts';
 import type { Output } from '../../../util/output.ts';
-import type { UpgradePlan, ApproveUpgrade } from '../../operations/upgrade-plan.ts';
+import { announceTerminals, type UpgradePlan, type ApproveUpgrade } from '../../operations/upgrade-plan.ts';
 import { readClusterFile } from './cluster-file.ts';
 import { converge } from './converge.ts';
 import { egressModeAdvice } from '../plan/egress-mode.ts';
@@ -17,7 +17,7 @@ export async function upgradeServers(path: string, options: Options, output: Out
   await converge(readClusterFile(path), options, output, {
     prefersLocalImage: true,
     approve(plan, steps) {
-      upgrade = toUpgrade(plan, steps);
+      upgrade = announceTerminals(toUpgrade(plan, steps), output);
       return approve(upgrade) && upgrade.strategy !== 'none';
     },
   });
