@@ -151,7 +151,8 @@ const evacuation = setup({
   },
   guards: {
     isQuiet: ({ context }) => context.pollsLeft <= 0,
-    isOverdue: ({ context }) => context.isOverdue,
+    /** The first poll may outlast the timeout, so that the report can name the interrupted work. */
+    isOverdue: ({ context }) => context.isOverdue && (context.kernels.length > 0 || context.failures > 0),
     hasTimeout: ({ context }) => context.timeoutMs !== null,
     canAwaitSpace: ({ context }, result: SavedKernels) => !context.isOverdue && lostVariablesOf(result, context.kernels).some(lacksSpace),
     canAwaitRetry: ({ context }, result: SavedKernels) => !context.isOverdue && failedKernelsOf(result, context.kernels).length > 0,
@@ -164,8 +165,7 @@ const evacuation = setup({
     ...delaysOf('kernelPollMs', 'kernelSaveNoticeMs', 'kernelSilenceMs'),
     kernelPollEveryMs: ({ context }) => (hasWork(context) ? limits.kernelBusyPollEveryMs : limits.kernelPollEveryMs),
     kernelSaveMs: ({ context }) => limits.kernelSaveMs + extraSaveMs(context),
-    // The wait lasts at least one poll interval, so that the report can name the interrupted work.
-    kernelWait: ({ context }) => Math.max(context.timeoutMs ?? maxKernelWaitMs, limits.kernelPollEveryMs),
+    kernelWait: ({ context }) => context.timeoutMs ?? maxKernelWaitMs,
   },
 });
 

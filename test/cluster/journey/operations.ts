@@ -46,8 +46,8 @@ export function applyTests(): void {
     await using jupyter = await openJupyter();
     const id = await jupyter.startKernel();
     await jupyter.runInKernel(id, 'kept = [42]; log = open("/tmp/log", "w")');
-    const program = 'sh -c "until [ -e ~/go ]; do sleep 1; done"; echo finished >~/result';
-    const terminal = await typeInTerminal(jupyter, await regent('token'), program);
+    const program = 'sh -c "until [ -e ~/go ]; do sleep 1; done"; echo finished >~/result; exit';
+    const terminal = await typeInTerminal(jupyter, program);
     await assertNoRequestFails(async () => {
       const applying = regent('apply', '--mem', '1100', '--json');
       const isNamed = ({ kernelWait }: ClusterStatus): boolean => kernelWait?.kernels.includes(`sleep in terminal ${terminal}`) === true;
@@ -60,7 +60,6 @@ export function applyTests(): void {
     });
     assert.match(await jupyter.runInKernel(id, 'print(kept)'), /^\[42\]$/m);
     assert.equal(await asUser('cat /shared/home/result'), 'finished');
-    await jupyter.request('DELETE', `/api/terminals/${terminal}`);
     await jupyter.stopKernel(id);
     const limits = await succeeds(docker('inspect', '--format', '{{.HostConfig.Memory}}', ...(await members()).map(idOf)));
     assert.deepEqual(limits.split('\n').map(Number), Array(3).fill(1100 * 2 ** 20));

@@ -1,13 +1,11 @@
 import { once } from 'node:events';
-import { WebSocket } from 'ws';
 import type { JupyterClient } from '../../servers/hosts/site/jupyter-client.ts';
 import { until } from '../../support/deadline.ts';
-import { listen } from './test-cluster.ts';
 
 /** Opens a terminal, types a line into it, and disconnects as a closed browser does. Resolves to the terminal's name. */
-export async function typeInTerminal(jupyter: JupyterClient, token: string, line: string): Promise<string> {
+export async function typeInTerminal(jupyter: JupyterClient, line: string): Promise<string> {
   const { name } = JSON.parse(String(await jupyter.request('POST', '/api/terminals', {}))) as { name: string };
-  const socket = new WebSocket(`ws://${listen}/terminals/websocket/${name}?token=${token}`);
+  const socket = jupyter.terminalSocket(name);
   let screen = '';
   socket.on('message', (data: Buffer) => (screen += data.toString()));
   try {

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { after, describe, test } from 'node:test';
 import { isDeepStrictEqual } from 'node:util';
+import type { ApiClient } from '../../../src/api/client.ts';
 import type { ContainerStatus } from '../../../src/domain/monitoring/status.ts';
 import { localApi } from '../../../src/targets/local/access/api.ts';
 import { JupyterClient } from '../../servers/hosts/site/jupyter-client.ts';
@@ -10,19 +11,19 @@ import { members } from './lifecycle/etcd-client.ts';
 import { typeInTerminal } from './terminal.ts';
 import { healthy, listen, name, regent, removeCluster, topic, tryRegent } from './test-cluster.ts';
 
-const api = localApi(name);
+const api = (): ApiClient => localApi(name);
 const openJupyter = async (): Promise<JupyterClient> =>
   JupyterClient.open(process.pid, `http://${listen}/?token=${await regent('token')}`, { slowdown: 4 });
 const leader = async (): Promise<ContainerStatus> => (await members())[0] ?? assert.fail('there is no container');
 const isRunning = async ({ taskId }: ContainerStatus): Promise<boolean> =>
-  (await api.status()).containers.some((each) => each.taskId === taskId);
+  (await api().status()).containers.some((each) => each.taskId === taskId);
 
 /** Waits until the status names exactly this work, and no time limit. */
 async function assertAwaited(expected: readonly string[]): Promise<void> {
   let actual: unknown;
   const wanted = { kernels: expected.toSorted(), timeoutMs: undefined };
   const matches = async (): Promise<boolean> => {
-    const { kernelWait } = await api.status();
+    const { kernelWait } = await api().status();
     actual = { kernels: kernelWait?.kernels.toSorted(), timeoutMs: kernelWait?.timeoutMs };
     return kernelWait?.isSaving !== true && isDeepStrictEqual(actual, wanted);
   };
@@ -31,24 +32,23 @@ async function assertAwaited(expected: readonly string[]): Promise<void> {
 
 async function programsTest(): Promise<void> {
   await using jupyter = await openJupyter();
-  const [host, token] = [await leader(), await regent('token')];
+  const host = await leader();
   const ssh = (command: string, ...options: string[]) => tryRegent('ssh', ...options, host.taskId, '--', command);
   // Each copy of `sleep` has its own name in the status.
-  await ssh('cd /tmp; for n in fore back closed muxed replaced piped login detached root nested; do cp /bin/sleep w-$n; done; mkfifo pipe');
+  await ssh('cd /tmp; for n in fore back closed muxed replaced piped login detached root nested; do cp /bin/sleep w-$n; done');
   const inTerminal = {
     'w-fore': '/tmp/w-fore 900',
     'w-back': '/tmp/w-back 900 &',
     'w-replaced': 'exec /tmp/w-replaced 900',
     'w-piped': 'true | /tmp/w-piped 900',
     bash: 'until [ -e /tmp/stop ]; do :; done',
-    ssh: 'ssh $(hostname -i) /tmp/w-nested 900',
+    ssh: `ssh ${name}-0 /tmp/w-nested 900`,
   };
   const expected = ['w-closed in the background', 'w-muxed in the background', 'w-detached in the background'];
-  for (const [program, line] of Object.entries(inTerminal))
-    expected.push(`${program} in terminal ${await typeInTerminal(jupyter, token, line)}`);
-  await typeInTerminal(jupyter, token, 'nohup /tmp/w-closed 900 >/dev/null 2>&1 & sleep 1; exit');
-  await typeInTerminal(jupyter, token, 'tmux new -d /tmp/w-muxed 900; eval "$(ssh-agent)"; tmux new');
-  await typeInTerminal(jupyter, token, 'bash');
+  for (const [program, line] of Object.entries(inTerminal)) expected.push(`${program} in terminal ${await typeInTerminal(jupyter, line)}`);
+  await typeInTerminal(jupyter, 'nohup /tmp/w-closed 900 >/dev/null 2>&1 & sleep 1; exit');
+  await typeInTerminal(jupyter, 'tmux new -d /tmp/w-muxed 900; eval "$(ssh-agent)"; tmux new');
+  await typeInTerminal(jupyter, 'bash');
   await ssh('nohup /tmp/w-detached 900 >/dev/null 2>&1 </dev/null &');
   const logins = [ssh('/tmp/w-login 900'), ssh('/tmp/w-root 900', '--root')];
   // Regent's own commands are not work, and are still running when the container is removed.
@@ -69,7 +69,7 @@ async function programsTest(): Promise<void> {
   assert.equal(exitCode, 0, stderr);
   assert.match(stderr, /waiting for work on .*w-fore in terminal.*\n.*--timeout/);
   assert.doesNotMatch(stderr, /interrupting/);
-  await api.order({ type: 'agent.undrain', hostname: host.agent ?? '' });
+  await api().order({ type: 'agent.undrain', hostname: host.agent ?? '' });
   await regent('rebalance');
 }
 
@@ -121,7 +121,7 @@ async function timeoutTest(): Promise<void> {
 async function downTest(): Promise<void> {
   const [, { taskId, agent } = assert.fail()] = await members();
   await regent('ssh', taskId, '--', 'nohup sleep 900 >/dev/null 2>&1 </dev/null &');
-  await api.order({ type: 'agent.drain', hostname: agent ?? '' });
+  await api().order({ type: 'agent.drain', hostname: agent ?? '' });
   await assertAwaited(['sleep in the background']);
   await regent('down');
 }

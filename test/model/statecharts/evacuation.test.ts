@@ -73,6 +73,13 @@ describeStatechart(evacuationMachine.provide({ delays: { kernelSilenceMs } }), {
         assert.partialDeepStrictEqual(save.input, { deadline: { mayWait: true } });
       };
     },
+    'no save starts before a poll has ended': () => {
+      let hasPolled = false;
+      return ({ answered, started, to }) => {
+        hasPolled ||= answered?.slot === 'listKernels' || (to.context as Context).failures > 0;
+        assert.ok(hasPolled || started.every(({ slot }) => slot !== 'saveKernels'));
+      };
+    },
     'work that was last seen running is named before it is interrupted': () => {
       let kernels: readonly (string | null)[] = [];
       return (step) => {
