@@ -76,7 +76,7 @@ export function defineFollowReportsActor(shell: NodeShell) {
       if (event.kind === 'died') sendBack({ type: 'service.died', service: event.service, wanted: event.isRequested });
       else if (event.kind === 'kernelEnded') sendBack({ type: 'kernel.ended', notebook: event.notebook, outOfMemory: event.outOfMemory });
       else if (event.kind === 'kernels') sendBack({ type: 'kernels.listed', kernels: event.kernels });
-      else sendBack({ type: 'connection.lost', why: event.why });
+      else if (event.kind === 'disconnected') sendBack({ type: 'connection.lost', why: event.why });
     });
     return () => watch.stop();
   });

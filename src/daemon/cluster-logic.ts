@@ -10,8 +10,10 @@ import { composeCluster } from '../composition.ts';
 import { leaseTerms } from '../domain/daemon-lease.ts';
 import { electionTimes } from '../domain/etcd/election-times.ts';
 import type { EtcdRestore } from '../domain/etcd/snapshots.ts';
+import { createEvent, type ReportEvent } from '../domain/events/catalog.ts';
 import type { clusterMachine } from '../machines/cluster/cluster.machine.ts';
 import { isHostOverloaded, stretchWhile } from '../machines/monitoring/overload.ts';
+import type { NodeShell } from '../ports/node-shell.ts';
 import type { Adapters } from './adapters.ts';
 import { taskTemplateOf } from './framework.ts';
 import type { Sightings } from './history/sightings.ts';
@@ -29,6 +31,7 @@ interface Hooks {
   readonly inspect: NonNullable<ActorOptions<typeof clusterMachine>['inspect']>;
   readonly sightings: Sightings;
   readonly readDemotedUsers: () => Promise<readonly string[] | null>;
+  readonly report: ReportEvent;
   readonly onActive: () => void;
   readonly onEtcdRestored: (restore: EtcdRestore) => void;
 }
@@ -36,6 +39,19 @@ interface Hooks {
 /** Lets the daemon manage the cluster although the users' secrets are unreadable. Their feature logs that, and their routes fail. */
 function ignoreUnreadable(error: unknown): void {
   if (!hasCode(error, 'REGENT_SECRET_SPOILT') && !hasCode(error, 'REGENT_UNKNOWN_FORMAT')) throw error;
+}
+
+/** A container stops such a writer by itself, so the statecharts have nothing to decide. */
+function reportingDiskWriters(shell: NodeShell, report: ReportEvent): NodeShell {
+  return {
+    ...shell,
+    watch: (node, onEvent) =>
+      shell.watch(node, (event) => {
+        if (event.kind !== 'diskFilled') return onEvent(event);
+        const { kind: _, ...fields } = event;
+        report(createEvent('disk.filled', { taskId: node.taskId, ...fields }));
+      }),
+  };
 }
 
 export function createClusterActor(settings: DaemonSettings, adapters: Adapters, hooks: Hooks): ClusterActor {
@@ -62,7 +78,7 @@ export function createClusterActor(settings: DaemonSettings, adapters: Adapters,
       },
       scheduler,
       etcd: hooks.sightings.observing(etcd),
-      shell,
+      shell: reportingDiskWriters(shell, hooks.report),
     },
     {
       task,

@@ -41,6 +41,7 @@ export async function runDaemon(given: GivenSettings, extraFeatures: readonly Fe
   const actor: ClusterActor = createClusterActor(settings, adapters, {
     inspect: inspection.inspector.inspect,
     sightings: inspection.sightings,
+    report: events.emit,
     readDemotedUsers: () => accounts.demotedUsers(),
     onActive: () => {
       if (settings.standbys > 0) events.emit(createEvent('daemon.active', {}));

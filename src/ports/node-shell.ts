@@ -49,6 +49,8 @@ export type NodeEvent =
   | { readonly kind: 'died'; readonly service: string; readonly isRequested: boolean }
   /** A kernel was killed rather than shut down by its user. `outOfMemory` is `null` if the container cannot determine the cause. */
   | { readonly kind: 'kernelEnded'; readonly notebook: string; readonly outOfMemory: boolean | null }
+  /** The kernel supervisor dealt with a full disk. `stopped` names the writer's notebook, job or terminal; it is empty if there was none. */
+  | { readonly kind: 'diskFilled'; readonly path: string; readonly stopped: string; readonly deletedMib: number; readonly freeMib: number }
   /** All of its kernels, at the start of a watch and at each change. */
   | { readonly kind: 'kernels'; readonly kernels: readonly Kernel[] }
   | { readonly kind: 'disconnected'; readonly why: string };

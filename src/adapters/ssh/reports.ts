@@ -58,7 +58,11 @@ export function watchReports(pool: ConnectionPool, node: Node, onEvent: (event: 
 function parseEvent(line: string): NodeEvent | null {
   try {
     if (line.startsWith(kernelMark)) {
-      const { kernelOf, outOfMemory } = JSON.parse(line.slice(kernelMark.length)) as { kernelOf?: unknown; outOfMemory?: unknown };
+      const { kernelOf, outOfMemory, diskFilledBy, stopped, deletedMib, freeMib } = JSON.parse(line.slice(kernelMark.length)) as Readonly<
+        Record<string, unknown>
+      >;
+      if (typeof diskFilledBy === 'string' && typeof stopped === 'string' && typeof deletedMib === 'number' && typeof freeMib === 'number')
+        return { kind: 'diskFilled', path: printable(diskFilledBy), stopped: printable(stopped), deletedMib, freeMib };
       if (typeof kernelOf !== 'string') return null;
       return { kind: 'kernelEnded', notebook: printable(kernelOf), outOfMemory: typeof outOfMemory === 'boolean' ? outOfMemory : null };
     }

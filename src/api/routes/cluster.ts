@@ -29,6 +29,7 @@ const orderFields: Readonly<Record<OperatorCommand['type'], Readonly<Record<stri
   'agent.drain': { hostname, kernelWaitMs },
   'agent.undrain': { hostname },
   'containers.spread': { kernelWaitMs },
+  'member.replace': { taskId: s.string(), why: s.string('The reason, for the history') },
   'etcd.snapshot': {},
   'etcd.restore': { file: s.string() },
   'etcd.recover': { taskId: s.nullable(s.string('The member to force a new cluster from; null for the most up-to-date survivor')) },

@@ -15,7 +15,7 @@ import { labUrl, withToken } from '../../daemon/lab-url.ts';
 import { isListed } from '../../domain/egress/rules.ts';
 import { shellQuote } from '../../util/shell.ts';
 import { describeFolder, recordedFolders } from '../../provision/data-folders/folder.ts';
-import { clusterPaths } from '../../targets/local/description.ts';
+import { clusterPaths, readFormerDescription } from '../../targets/local/description.ts';
 import { shareOf } from '../../targets/local/share/share.ts';
 import { describeShare } from '../../targets/status/report.ts';
 import { checkHostFor } from '../../provision/needs/cluster-host.ts';
@@ -28,7 +28,7 @@ export async function up(options: Options, output: Output): Promise<number> {
     throw new UsageError('the configuration lists hosts, but `up` starts a cluster on this machine', {
       next: 'Run `./regent deploy FILE`.',
     });
-  checkHostFor('up');
+  checkHostFor('up', 'cluster', readFormerDescription(name) !== null);
   deferToRunningVersion(name, options['config'], output);
   exitOnInterrupt(output.err, `Repeat the command to continue, or run ${hint('down', name)} to stop what has started.`);
   const cluster = await startCluster(options, output);

@@ -11,7 +11,7 @@ const measureTimeoutMs = 30_000;
 
 export const diskGuard: Feature = (daemon) => {
   const minFreeBytes = (daemon.settings.minFreeDisk ?? defaultMinFreeMib) * 1024 ** 2;
-  if (minFreeBytes === 0) return;
+  // A threshold of 0 must reach the containers too, whose supervisors would otherwise use the default.
   const connections = new ConnectionPool(daemon.authority);
   const stopped = new AbortController();
 

@@ -39,6 +39,10 @@ export const history: Feature = (daemon) => {
 
   const archive = new IncidentArchive(store, Date.now, (err) => log.warn({ err }, 'ignoring a corrupt record of an incident'));
   const recorder = new IncidentRecorder({ feed: inspector.feed, clock, archive, onError: (error) => reportFailure('incident', error) });
+  // No statechart emits this event, and the recorder reads only the feed.
+  daemon.onEvent(({ code, severity, sentence }) => {
+    if (code === 'disk.filled') inspector.feed.append({ type: '@inspector.decision', code, severity, sentence });
+  });
   recallLeaders(actor, recorder, showAsLeader);
   const library = new IncidentLibrary(recorder, clock);
   inspector.setArchive(library);

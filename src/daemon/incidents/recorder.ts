@@ -5,7 +5,7 @@
 import { createActor, type Actor, type TagsFrom } from 'xstate';
 import type { Clock } from '#inspector/clock.ts';
 import type { Feed } from '#inspector/feed.ts';
-import type { FeedEvent, Seq } from '#inspector/feed-format.ts';
+import type { DecisionEvent, FeedEvent, Seq } from '#inspector/feed-format.ts';
 import { recordingLines } from '#inspector/recording.ts';
 import type { Incident } from '../../domain/monitoring/incidents.ts';
 import { Queues } from '../../domain/queues.ts';
@@ -125,6 +125,7 @@ export class IncidentRecorder {
     if (event.type !== '@inspector.facts' && event.type !== '@inspector.decision') return;
     const facts = clusterIn(this.#options.feed.state);
     if (facts === null || this.#is('stopped')) return;
+    if (event.type === '@inspector.decision' && event.code === 'disk.filled' && this.#is('healthy')) return this.#noteAlone(event);
     if (event.type === '@inspector.decision') this.#open?.summary.noteDecision(event);
     else if (!this.#noteFacts(facts, atMs)) return;
 
@@ -134,6 +135,15 @@ export class IncidentRecorder {
     open.fromSeq ??= this.#leadSeq();
     const isRecovered = open.summary.recoveredMs !== null;
     this.#schedule(isRecovered ? saveDelayMs : Math.min(maxSaveIntervalMs, Math.max(firstSaveDelayMs, (atMs - open.openedMs) / 2)));
+  }
+
+  /** Records a decision that ended a user's work as an incident of its own, although the cluster stayed healthy. */
+  #noteAlone(decision: DecisionEvent): void {
+    this.#begin(false, decision);
+    const draft = required(this.#open, 'an open incident');
+    draft.summary.recoveredMs = decision.atMs;
+    draft.toSeq = decision.seq;
+    this.#schedule(0);
   }
 
   /**
@@ -172,11 +182,12 @@ export class IncidentRecorder {
     }
   }
 
-  #begin(isTakeover: boolean): void {
+  #begin(isTakeover: boolean, cause?: DecisionEvent): void {
     const { feed } = this.#options;
     const { seq, atMs } = feed.state;
     const facts = required(clusterIn(feed.state), "the cluster's facts");
     const summary = new IncidentSummary(facts, atMs, isTakeover);
+    if (cause !== undefined) summary.noteDecision(cause);
     // A decision is logged before its consequences show in the facts.
     for (const decision of feed.state.decisions)
       if (decision.seq > (this.#healthySeq ?? seq) && atMs - decision.atMs <= maxCauseAgeMs) summary.noteDecision(decision);

@@ -37,6 +37,8 @@ export type OperatorCommand =
   | { readonly type: 'etcd.recover'; readonly taskId: string | null }
   /** Rebalances now: moves containers that share an agent to less loaded ones. */
   | { readonly type: 'containers.spread'; readonly kernelWaitMs?: number }
+  /** Evicts a container at once, without waiting for its kernels. */
+  | { readonly type: 'member.replace'; readonly taskId: string; readonly why: string }
   | SnapshotCommand;
 
 /** A command to take or restore a snapshot of the cluster etcd. */
@@ -45,13 +47,14 @@ export type SnapshotCommand = { readonly type: 'etcd.snapshot' } | { readonly ty
 /** Parses a command from JSON; returns `null` if it is invalid. */
 export function parseOperatorCommand(text: string): OperatorCommand | null {
   try {
-    const { type, hostname, taskId, file, size, kernelWaitMs } = (JSON.parse(text) ?? {}) as Readonly<Record<string, unknown>>;
+    const { type, hostname, taskId, file, size, kernelWaitMs, why } = (JSON.parse(text) ?? {}) as Readonly<Record<string, unknown>>;
     if (kernelWaitMs !== undefined && !isKernelWaitMs(kernelWaitMs)) return null;
     const wait = kernelWaitMs === undefined ? {} : { kernelWaitMs };
     if (type === 'cluster.pause' || type === 'cluster.resume' || type === 'etcd.snapshot') return { type };
     if (type === 'containers.spread') return { type, ...wait };
     if (type === 'cluster.scale') return isSize(size) ? { type, size, ...wait } : null;
     if (type === 'etcd.recover') return taskId === null || typeof taskId === 'string' ? { type, taskId } : null;
+    if (type === 'member.replace') return typeof taskId === 'string' && typeof why === 'string' ? { type, taskId, why } : null;
     if (type === 'etcd.restore') return typeof file === 'string' ? { type, file } : null;
     if ((type !== 'agent.drain' && type !== 'agent.undrain') || typeof hostname !== 'string' || hostname === '') return null;
     return type === 'agent.drain' ? { type, hostname, ...wait } : { type, hostname };

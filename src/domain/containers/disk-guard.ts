@@ -1,6 +1,7 @@
 /**
- * The disk guard's decision, for every mode and the simulator. Container engines cannot enforce a quota on every file system, so the guard
- * evicts the container that fills a disk. If it cannot, it moves Jupyter off that disk.
+ * The disk guard's decision, for every mode and the simulator. Container engines cannot enforce a quota on every file system. Each
+ * container's kernel supervisor therefore stops a program that fills the disk. As the last resort, this guard evicts the container. If it
+ * cannot, it moves Jupyter off that disk.
  *
  * The containers' caches are emptied first. During a pause, and while an etcd voter is missing, the guard only warns.
  */
@@ -9,8 +10,9 @@ import { quorum } from '../etcd/membership.ts';
 
 const mib = 1024 ** 2;
 
-/** Lower than the space that the share reserves, so that a container that fills the share gets a write error and is not evicted. */
+/** image/python/src/regent_jupyter/packages/disk.py has the same default. */
 export const defaultMinFreeMib = 1024;
+export const evictionReason = "it filled its agent's disk";
 /** A container that wrote less than this is not considered the cause of a full disk. */
 const minWrittenBytes = 256 * mib;
 /** Without a daemon, the host matters more than etcd's quorum below this much free space. */
@@ -22,7 +24,7 @@ export interface DiskUsage {
   readonly id: string;
   /** Free space on the disk that holds the container. */
   readonly freeBytes: number;
-  /** What the container has written outside the share, apart from its copy of the user's Python packages. */
+  /** What the container has written outside the share, apart from the user's packages; 0 while its supervisor guards the disk. */
   readonly writtenBytes: number;
 }
 

@@ -19,6 +19,20 @@ export const hostEvents = {
     (f) => `released ${f.addresses.join(', ') || 'the Calico records'} of the removed container ${f.containerId}`,
   ),
   'calico.collection_failed': defineFailure('warning', 'cannot collect leaked addresses, retrying'),
+  'disk.writes_blocked': defineEvent(
+    'error',
+    { path: 'string' },
+    (f) => `the disk of ${f.path} is full: blocked the users' writes, and released the reserve`,
+  ),
+  'disk.writes_allowed': defineEvent('info', { path: 'string' }, (f) => `the disk of ${f.path} has space again: allowed the users' writes`),
+  'disk.filled': defineEvent(
+    'warning',
+    { taskId: 'string', path: 'string', stopped: 'string', deletedMib: 'number', freeMib: 'number' },
+    (f) =>
+      `only ${f.freeMib} MiB of disk space left: ${f.path} in ${f.taskId} filled it` +
+      (f.stopped === '' ? '' : `; stopped ${f.stopped}`) +
+      (f.deletedMib === 0 ? '' : `; deleted its ${f.deletedMib} MiB`),
+  ),
   'disk.container_killed': defineEvent(
     'error',
     { containerId: 'string', writtenMib: 'number', freeMib: 'number' },

@@ -2,6 +2,7 @@
 import {
   decideOnDisks,
   decideOnLeader,
+  evictionReason,
   isNews,
   type DiskDecision,
   type DiskUsage,
@@ -69,7 +70,7 @@ export function createDiskGuard(
     const move = eviction.kind === 'evict' || leadership === null ? none : decideOnLeader(usages, minFreeBytes, leadership);
     if (isNews(eviction, previous.eviction)) report(eviction.event);
     if (isNews(move, previous.move)) report(move.event);
-    if (eviction.kind === 'evict') cluster.send({ type: 'member.replace', taskId: eviction.id, why: "it filled its agent's disk" });
+    if (eviction.kind === 'evict') cluster.send({ type: 'member.replace', taskId: eviction.id, why: evictionReason });
     if (move.kind === 'moveLeader') cluster.send(urgentMove(move.to, move.reason));
     previous = { eviction, move };
   };

@@ -49,15 +49,19 @@ export function requirePrograms(programs: Programs): void {
   if (missing.length > 0) throw new MachineError(`missing programs: ${missing.join(', ')}`, { next: '`./regent up` installs them.' });
 }
 
-/** Refuses a host on which an installation would be in vain. @throws {MachineError} */
-export function checkHostFor(command: string, purpose: Purpose = 'cluster'): void {
+/**
+ * Refuses a host on which an installation would be in vain.
+ * @param isCreated whether the cluster exists, and so must start even on a full disk
+ * @throws {MachineError}
+ */
+export function checkHostFor(command: string, purpose: Purpose = 'cluster', isCreated = false): void {
   if (!mayInstall()) return;
   requirePrivileges(command, purpose);
   if (isPodman())
     throw new MachineError(`${findProgram('docker')} is Podman; Regent needs Docker`, {
       next: 'Remove that package (Debian: apt-get remove podman-docker), then repeat the command: it installs docker.io.',
     });
-  for (const folder of ['/var/lib/regent', cacheDirectory()]) checkDisk(folder, diskMib);
+  if (!isCreated) for (const folder of ['/var/lib/regent', cacheDirectory()]) checkDisk(folder, diskMib);
 }
 
 /** Whether `docker` is Podman, which provides it as a link or as a short script. */

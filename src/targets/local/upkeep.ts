@@ -23,6 +23,8 @@ import { journalOf } from './host/journal.ts';
 import { startHostReconciler } from './upkeep/host-reconciler.ts';
 import { startRouteReconciler } from './network/routes.ts';
 import { followEgressPolicy } from '../../adapters/egress/router/service.ts';
+import { keepReserve } from './share/reserve.ts';
+import { shareOf } from './share/share.ts';
 import { egressSite } from './upkeep/egress-site.ts';
 
 restartIfCompiled();
@@ -40,6 +42,8 @@ startRouteReconciler(cluster, (why) => fail(why, 1));
 startHostReconciler(cluster, report);
 watchPendingChange(cluster.name);
 startDiskGuard(cluster, report);
+const share = shareOf(cluster).folder;
+if (share !== null) void keepReserve(cluster, share, report);
 if (cluster.egressMode === 'routed') followEgressPolicy(egressSite(cluster), createEtcdJsonClient(cluster.infraEtcd), report);
 if (etcdctl !== undefined) scheduleInfraEtcdSnapshots(cluster.stateDir, certifiedInfraEtcdOf(cluster, 'root'), etcdctl);
 startCalicoRepair(cluster.infraEtcd, {

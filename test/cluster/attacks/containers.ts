@@ -224,7 +224,8 @@ print(len(made))`;
       const cluster = attackedCluster();
       const id = await follower();
       const short = (await engineId(id)).slice(0, 12);
-      await inside(id, 'head -c 300000000 /dev/zero > /tmp/big');
+      // As if the container's kernel supervisor had failed to stop the writer.
+      await inside(id, 'rm /run/regent/kernels/disk-guarded; head -c 300000000 /dev/zero > /tmp/big');
       const check = async (minFreeBytes: number): Promise<readonly unknown[]> => {
         const events: RegentEvent[] = [];
         await createDiskCheck(cluster, minFreeBytes, (event) => void events.push(event))();
@@ -253,7 +254,8 @@ print(len(made))`;
       await restartDaemon(`${config}min-free-disk: ${2 ** 30}\n`);
       const id = await follower();
       const taskId = (await status()).containers.find(({ containerId }) => containerId === id)?.taskId;
-      await inside(id, 'fallocate --length 300M /tmp/big');
+      // The container's kernel supervisor can neither stop root nor delete its file.
+      await inside(id, 'fallocate --length 300M /tmp/big', 'root');
       await until('it is replaced', () => isReplaced(id), 120_000, 500);
       assert.partialDeepStrictEqual((await status()).decisions, [{ code: 'disk.container_killed', fields: { containerId: taskId } }]);
     });

@@ -1,4 +1,4 @@
-/** A cluster whose share is a folder on a small disk. rig/storage-folder.test.ts has the longer cases. */
+/** A cluster whose share is a folder on a small disk. rig/storage-folder.test.ts and rig/full-disk.test.ts have the longer cases. */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
@@ -6,8 +6,8 @@ import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { command } from '../../../src/util/process.ts';
 import { leftovers } from '../rig/leftovers.ts';
-import { asUser } from '../rig/lifecycle/etcd-client.ts';
-import { createDisk, fillDisk, openJupyter } from '../rig/storage-folder/disk.ts';
+import { asUser, eventually } from '../rig/lifecycle/etcd-client.ts';
+import { awaitWrites, createDisk, fillDisk, mountStateBeside, openJupyter, startBystander } from '../rig/storage-folder/disk.ts';
 import { healthy, listen, name, regent, scratch } from '../rig/test-cluster.ts';
 
 export function storageTests(): void {
@@ -16,8 +16,8 @@ export function storageTests(): void {
 
   before(async () => {
     await regent('down', '--purge', '--force');
-    folder = await createDisk('3G', cleanup);
-    cleanup.defer(async () => void (await regent('down', '--purge', '--force')));
+    folder = await createDisk('6G', cleanup);
+    await mountStateBeside(folder, cleanup);
   });
   after(() => cleanup.disposeAsync());
 
@@ -38,11 +38,23 @@ export function storageTests(): void {
     assert.deepEqual([0, 1000].map(readAs), [0, 1]);
   });
 
-  test('a notebook that fills the disk gets an error, and the cluster recovers once Jupyter has deleted the file', async () => {
+  test('a cell that fills /tmp is stopped, one that fills the share gets an error, and no other kernel is harmed', async () => {
     await using jupyter = await openJupyter();
+    const assertUnharmed = await startBystander(jupyter, 300);
+    const fillTmp = `import os, shutil, time
+try:
+    with open("/tmp/filler", "wb") as file:
+        while True:
+            os.posix_fallocate(file.fileno(), os.fstat(file.fileno()).st_size, 1 << 25)
+            time.sleep(0.03 if shutil.disk_usage("/tmp").free > 1 << 30 else 0.5)
+finally:
+    os.remove("/tmp/filler")`;
+    assert.match(await jupyter.runCell(fillTmp), /The disk is nearly full/);
+    await eventually('the history names the disk', async () => /disk space left: \/tmp\/filler/.exec(await regent('history')));
     await fillDisk(jupyter);
-    assert.match(await regent('status'), /storage: only \d MiB are free/);
     await jupyter.request('DELETE', '/api/contents/filler');
+    await awaitWrites(false);
+    await assertUnharmed();
     await healthy();
     await jupyter.save('draft.txt', 'after');
     await regent('verify');

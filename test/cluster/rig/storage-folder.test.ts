@@ -1,9 +1,8 @@
 /** A cluster with `--storage`, whose folder is on the same small disk as its state. Each test continues from the last. */
 import assert from 'node:assert/strict';
-import { existsSync, mkdirSync, renameSync, rmSync, statfsSync, writeFileSync } from 'node:fs';
+import { existsSync, renameSync, rmSync, statfsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
-import { setTimeout as delay } from 'node:timers/promises';
 import { clusterPaths } from '../../../src/targets/local/description.ts';
 import { command } from '../../../src/util/process.ts';
 import { followTutorial } from '../../browser/follow-tutorial.ts';
@@ -11,13 +10,13 @@ import { runAsReader } from '../../browser/tutorial-steps.ts';
 import { openBrowser } from '../../browser/visitor.ts';
 import { writeNotebook } from '../../support/job-notebooks.ts';
 import { slow } from '../../support/tags.ts';
-import { asUser, docker, eventually, idOf, members } from './lifecycle/etcd-client.ts';
+import { asUser, eventually, members } from './lifecycle/etcd-client.ts';
 import { notebookDirOptions } from './operations/notebook-dir.ts';
-import { createDisk, fillDisk, openJupyter } from './storage-folder/disk.ts';
+import { createDisk, mountStateBeside, openJupyter } from './storage-folder/disk.ts';
 import { healthy, name, regent, removeCluster, scratch, startCluster, tryRegent } from './test-cluster.ts';
 
 const cleanup = new AsyncDisposableStack();
-const { state, run } = clusterPaths(name);
+const { run } = clusterPaths(name);
 let folder = '';
 
 async function assertDataKept(): Promise<void> {
@@ -27,10 +26,7 @@ async function assertDataKept(): Promise<void> {
 before(async () => {
   folder = await createDisk('10G', cleanup);
   cleanup.defer(removeCluster);
-  for (const path of [state, `${folder}-state`]) mkdirSync(path, { recursive: true });
-  await command('mount', ['--bind', '--make-private', `${folder}-state`, state]);
-  cleanup.defer(async () => void (await command('umount', ['--lazy', state])));
-  cleanup.defer(async () => void (await regent('down', '--purge', '--force')));
+  await mountStateBeside(folder, cleanup);
   await startCluster(['--storage', folder, '--kernels', 'spread']);
   await asUser('echo home >/shared/home/kept.txt; etcdctl put app/key value');
 });
@@ -103,23 +99,6 @@ test('a drain waits until the share has room for a 96 MB array, and gives it up 
   assert.equal(late.exitCode, 0);
   assert.partialDeepStrictEqual(JSON.parse(late.stdout).lostVariables, [{ name: 'big', reason: 'not enough free space on the share' }]);
   await jupyter.stopKernel(kernel);
-});
-
-test('the cluster recovers from a full disk on which it has lost its leader', async () => {
-  const leader = idOf((await members())[0]);
-  await using jupyter = await openJupyter();
-  try {
-    await fillDisk(jupyter);
-    await docker('kill', leader);
-    // The fault lasts for several attempts to replace the container.
-    await delay(20_000);
-  } finally {
-    rmSync(join(folder, 'share/notebooks/filler'));
-  }
-  await healthy([leader]);
-  await jupyter.save('draft.txt', 'after');
-  await regent('verify');
-  await assertDataKept();
 });
 
 test('a start refuses a missing folder, and with --reset and notebook-dir finds the files again', async () => {

@@ -193,20 +193,24 @@ echo '{"fromPackage": "found"}' > etc/jupyter/labconfig/page_config.json`;
     assert.match(node.inside('/opt/jupyter/bin/python -B -m pip check'), /No broken requirements/);
   });
 
-  test('the disk guard frees the caches, and does not count the packages', () => {
+  test('the disk guard frees the caches, and counts neither the packages nor what the kernel supervisor guards', () => {
     const asUser = (command: string): string => node.inside(`chpst -u regent:regent ${command}`);
     const writtenMib = (): number =>
       Number(node.inside(`bash -c ${shellQuote(script('disk-usage', String(2 ** 50)))}`).split(' ')[1]) / 2 ** 20;
     const large = '/opt/packages/python/large';
+    const guarded = '/run/regent/kernels/disk-guarded';
     asUser(`/usr/lib/regent/bin/regent-packages run fallocate -l 40M ${large}`);
     asUser('sh -c "mkdir -p /home/regent/.cache; fallocate -l 40M /home/regent/.cache/large"');
     try {
+      assert.equal(writtenMib(), 0);
+      asUser(`rm ${guarded}`);
       assert.ok(writtenMib() < 30);
       asUser('fallocate -l 40M /scratch/large');
       assert.ok(writtenMib() > 30);
       assert.equal(node.inside('ls /home/regent/.cache/large 2>/dev/null; cat /run/regent/min-free-disk'), `${2 ** 50}\n`);
     } finally {
       node.inside('rm -f /scratch/large /run/regent/min-free-disk');
+      asUser(`touch ${guarded}`);
       asUser(`/usr/lib/regent/bin/regent-packages run rm ${large}`);
     }
   });

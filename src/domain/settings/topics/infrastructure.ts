@@ -120,7 +120,7 @@ export const infrastructureSettings = topic('Mesos, Calico and storage:', [
     commands: ['run'],
   }),
   setting('minFreeDisk', mebibytes(0, 2 ** 30), {
-    help: "free space on an agent's disk below which `run` replaces the container that filled it (default: 1G; 0 turns this off)",
+    help: "free space on an agent's disk below which `run` stops the program that filled it (default: 1G; 0 turns this off)",
     commands: ['run'],
   }),
 ]);

@@ -18,6 +18,7 @@ import type { Phase } from '../../../util/phase.ts';
 import { terminateProcesses, processesIn } from '../host/processes.ts';
 import { preserveSettings, savedSettingsFile } from '../settings/saved-settings.ts';
 import { stopSupervisors, serviceNames, stopService } from '../host/services.ts';
+import { deleteReserve } from '../share/reserve.ts';
 import { versions } from '../versions/store.ts';
 import { removeRouting } from '../../../adapters/egress/router/router.ts';
 import { succeeds } from '../../../util/attempt.ts';
@@ -59,6 +60,7 @@ export async function removeClusterLocked(
   });
   await phase('services, mounts, namespaces, links', async () => {
     await killProcesses(name, cluster);
+    deleteReserve(paths.state);
     // The rest must be removed even if the host's firewall cannot be changed.
     await succeeds(removeRouting(paths.run));
     // The infra etcd must have exited first, or it would keep writing to the deleted folder.

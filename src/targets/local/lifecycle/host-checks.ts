@@ -13,7 +13,7 @@ import { existingParent } from '../../../util/files.ts';
 import { listenError } from '../../../util/ports.ts';
 import { tryCommand } from '../../../util/process.ts';
 import { cgroupFolders } from '../host/cgroups.ts';
-import { clusterPaths, stateRoot } from '../description.ts';
+import { clusterPaths, readFormerDescription, stateRoot } from '../description.ts';
 import { isMountPoint } from '../host/mounts.ts';
 import { zooKeeperPorts } from '../control-plane/zookeeper.ts';
 
@@ -77,7 +77,8 @@ export function hostChecks({ name, nodes, mem, masters, storage }: Settings): Ch
 /** Checks for root, disk space, forwarding and the required programs. It must be quick, because every `up` runs it. */
 export async function checkMachine({ name }: { readonly name: string }): Promise<void> {
   if (!isRoot) throw new MachineError('permission denied: a local cluster needs root', { next: 'Run the command with sudo.' });
-  checkDisk(clusterPaths(name).state, 1024);
+  // An existing cluster has its images, and must start on a full disk, so that its users can delete files.
+  checkDisk(clusterPaths(name).state, readFormerDescription(name) === null ? 1024 : 64);
   checkForwarding();
   requirePrograms(programPackages);
 }

@@ -12,6 +12,7 @@ import { identityOf, nestedMountWarnings } from '../notebook-dir/mount.ts';
 import { isPrivate, refuseClaimedStorage, requireFiles } from './choose-folder.ts';
 import { createOwnStorage, sharePath } from './choice.ts';
 import { finishSwitch } from './migration.ts';
+import { reserveWarnings } from './reserve.ts';
 import type { Share } from './share.ts';
 
 export function folderShare(cluster: LocalCluster, storage: StorageFolder): Share {
@@ -73,6 +74,7 @@ function warningsOf(cluster: LocalCluster, storage: StorageFolder): readonly str
   return [
     ...(isPrivate(storage.path) ? [] : [`storage: other accounts can enter "${storage.path}". Give it to root, with mode 700`]),
     ...nestedMountWarnings(folder, 'storage'),
+    ...reserveWarnings(cluster, folder),
     ...(freeMib < minFreeMib ? [`storage: only ${freeMib} MiB are free on the disk of "${folder}"`] : []),
   ];
 }

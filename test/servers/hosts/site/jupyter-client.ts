@@ -72,9 +72,9 @@ export class JupyterClient implements AsyncDisposable {
     await this.request('DELETE', `/api/kernels/${id}`);
   }
 
-  runInKernel(id: string, code: string): Promise<string> {
+  runInKernel(id: string, code: string, keepsHistory = false): Promise<string> {
     const options = { agent: this.#agent, timeoutMs: 15_000 * this.#slowdown, handshakeTimeout: 8_000 * this.#slowdown };
-    return runCell(this.#channelsUrl(id), code, false, options);
+    return runCell(this.#channelsUrl(id), code, keepsHistory, options);
   }
 
   async connectToKernel(id: string): Promise<WebSocket> {

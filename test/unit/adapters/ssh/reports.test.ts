@@ -17,12 +17,15 @@ test("the supervisor's lines become events, and malformed ones are dropped", asy
     'kernel {"kernelOf":1}',
     'kernel {"kernelOf":"a\\n","outOfMemory":true}',
     'kernel {"kernelOf":"b","outOfMemory":1}',
+    'kernel {"stopped":"c\\n","diskFilledBy":"/tmp/\\u001b","deletedMib":900,"freeMib":5}',
+    'kernel {"stopped":"c","diskFilledBy":"/tmp/x","deletedMib":"900","freeMib":5}',
   ])
     onLine(line);
   onLine('{"service":"etcd","wanted":true}');
   assert.deepEqual(events, [
     { kind: 'kernelEnded', notebook: 'a?', outOfMemory: true },
     { kind: 'kernelEnded', notebook: 'b', outOfMemory: null },
+    { kind: 'diskFilled', path: '/tmp/?', stopped: 'c?', deletedMib: 900, freeMib: 5 },
     { kind: 'died', service: 'etcd', isRequested: false },
   ]);
   watch.stop();

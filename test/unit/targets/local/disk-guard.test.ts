@@ -4,15 +4,23 @@ import { test } from 'node:test';
 import { diskGuard } from '../../../../src/daemon/features/disk-guard.ts';
 import { prepareDaemon } from '../../../../src/targets/daemon-mode.ts';
 import { configPath } from '../../../../src/targets/local/access/cluster-files.ts';
-import { measureWithoutPackages } from '../../../../src/targets/local/upkeep/disk-guard.ts';
+import { measureUnguarded } from '../../../../src/targets/local/upkeep/disk-guard.ts';
 
-test("the user's packages do not count, and the caches are freed before the measurement", async () => {
-  const outputs: Readonly<Record<string, string | null>> = { packages: '700\n', all: '5000\n', earlier: '', odd: '-1e9\n', frozen: null };
+test("the user's packages and a guarded container do not count, and the caches are freed before the measurement", async () => {
+  const outputs: Readonly<Record<string, string | null>> = {
+    packages: '700\n',
+    all: '5000\n',
+    earlier: '',
+    guarded: '',
+    odd: '-1e9\n',
+    frozen: null,
+  };
   const asked: string[] = [];
-  const written = await measureWithoutPackages({
+  const written = await measureUnguarded({
     list: async () =>
       [...Object.keys(outputs), 'gone'].map((id) => ({ id, names: [], labels: {}, state: id in outputs ? 'running' : 'exited' })),
-    async exec(id) {
+    async exec(id, [program]) {
+      if (program === 'test') return { exitCode: id === 'guarded' ? 0 : 1, stdout: '', stderr: '' };
       asked.push(id);
       return { exitCode: 0, stdout: outputs[id] ?? assert.fail('no response'), stderr: '' };
     },
@@ -22,6 +30,7 @@ test("the user's packages do not count, and the caches are freed before the meas
     packages: 300,
     all: 0,
     earlier: 1_000,
+    guarded: 0,
     odd: 1_000,
     frozen: 1_000,
   });

@@ -1,4 +1,4 @@
-"""A dead mount of the share makes every file look missing until it is mounted again."""
+"""The state of the share. A dead mount makes every file look missing until it is mounted again."""
 
 import errno
 import os
@@ -9,12 +9,29 @@ HOME = "/shared/home"
 NOTEBOOK_DIR = "/mnt/regent/notebook-dir"
 # The folder's paths on the host, and its owner's groups (src/targets/local/notebook-dir/mount.ts). Release 0.5.0 did not write it.
 NOTEBOOK_DIR_DESCRIPTION = f"{NOTEBOOK_DIR}.json"
+# Exists while a local cluster blocks the users' writes to a full disk (src/targets/local/share/write-block.ts).
+DISK_FULL = "/mnt/regent/disk-full"
 OUTAGES = {errno.ENOTCONN, errno.ECONNABORTED, errno.EIO, errno.ESTALE}
 RETRY_S = 0.25
 
 
 def is_outage(error: BaseException) -> bool:
     return isinstance(error, OSError) and error.errno in OUTAGES
+
+
+def reserved_bytes() -> int:
+    """Returns how much of the share's free space belongs to the cluster. It is 0 unless the users' writes are blocked."""
+    try:
+        with open(DISK_FULL, "rb") as flag:
+            return int(flag.read() or 1)
+    except FileNotFoundError:
+        return 0
+
+
+def require_space(target: str) -> None:
+    """Raises OSError with ENOSPC if the users' writes are blocked, and `target` is on the share's disk."""
+    if reserved_bytes() and os.stat(os.path.dirname(target)).st_dev == os.stat(HOME).st_dev:
+        raise OSError(errno.ENOSPC, os.strerror(errno.ENOSPC), target)
 
 
 def wait_for_mount(timeout_s: float) -> None:

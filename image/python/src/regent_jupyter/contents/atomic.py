@@ -14,6 +14,7 @@ from functools import partial
 from typing import IO, Any, NamedTuple
 
 from regent_jupyter.container import name_cache
+from regent_jupyter.container.share import require_space
 
 from .access import Access, access_from, attributes_of, grant, grant_exactly, set_user_attributes
 from .mounts import is_glusterfs
@@ -64,6 +65,7 @@ def replacement_file(
 ) -> Generator[IO[Any]]:
     """Yields a file whose content replaces `path` if the block succeeds. It is binary without an encoding. Follows symbolic links."""
     target, status = _writable_target(path)
+    require_space(target)
     with staged_path(target, status.st_dev if status else None) as staged:
         # Beside its target, other users could open the file before it has its access. Elsewhere, the right mode saves a chmod.
         is_private = access or (status and is_beside_target(staged))

@@ -22,7 +22,7 @@ from jupyter_server.services.contents.manager import copy_pat
 from tornado.web import HTTPError
 from traitlets import default
 
-from regent_jupyter.container.share import HOME
+from regent_jupyter.container.share import HOME, require_space
 
 from . import stream
 from .atomic import KeepPrevious, refuse_existing, replacement_file
@@ -273,6 +273,7 @@ class AtomicContentsManager(AsyncFileContentsManager):
         target = self._get_os_path(to_path.strip("/"))
         try:
             with creating_parents(target), staged_path(target) as staged:
+                require_space(target)
                 await asyncio.to_thread(shutil.copytree, source, staged, ignore=shutil.ignore_patterns(os.path.basename(staged)))
                 # Moving a folder to another parent needs write permission on it.
                 os.chmod(staged, (mode := os.stat(staged).st_mode) | 0o200)

@@ -15,6 +15,7 @@ from contextlib import suppress
 from typing import NamedTuple
 
 from regent_jupyter.container import data
+from regent_jupyter.container.share import require_space
 
 from .atomic import KeepPrevious, commit, replacement_file, writable_target
 from .staging import BESIDE_PREFIX, CHUNKS_PREFIX, STAGING, UPLOAD_PREFIX, chunks_file, is_beside_target, remove_chunks, staging_folder
@@ -77,6 +78,7 @@ class Upload:
 
     def add(self, chunk: int, content: bytes) -> int:
         """Stores a chunk and returns the number of bytes received so far."""
+        require_space(self._target)
         if chunk == FIRST:
             self._reset()
             self._write_record(Record(FIRST, 0, len(content)))

@@ -4,7 +4,7 @@ import asyncio
 import os
 from collections.abc import Callable
 
-from regent_jupyter.container.share import HOME
+from regent_jupyter.container.share import HOME, reserved_bytes
 
 from .link import Json
 
@@ -31,4 +31,4 @@ async def read_share(key: str, read: Callable[[], Json]) -> Json | None:
 
 async def storage_state() -> str:
     space = await read_share("storage", lambda: {"freeBlocks": os.statvfs(HOME).f_bavail})
-    return "unavailable" if space is None else "available" if space["freeBlocks"] else "full"
+    return "unavailable" if space is None else "available" if space["freeBlocks"] and not reserved_bytes() else "full"

@@ -26,6 +26,16 @@ def take_order() -> list[str]:
     return order["arguments"]
 
 
+def settle_temporary_folder() -> None:
+    """ipykernel needs the folder's name for every cell, and `tempfile` finds it by writing, which fails once the disk is full."""
+    import tempfile
+
+    try:
+        tempfile.gettempdir()
+    except FileNotFoundError:
+        tempfile.tempdir = os.environ.get("TMPDIR", "/tmp")
+
+
 def main() -> None:
     app = None
     try:
@@ -42,6 +52,7 @@ def main() -> None:
         arguments = take_order()
         print(f"regent: cannot preload this version of ipykernel, so kernels start more slowly: {error}", file=sys.stderr, flush=True)
         os.execv(sys.executable, [sys.executable, "-m", "ipykernel_launcher", *arguments])
+    settle_temporary_folder()
     app.start()
 
 

@@ -1,4 +1,4 @@
-"""Keeps the packages from filling the container's disk, which would make the disk guard evict a container."""
+"""Keeps the packages from filling the container's disk, which would make the disk guard stop the installer."""
 
 import os
 import shutil
@@ -22,8 +22,13 @@ def free_bytes() -> int:
     return shutil.disk_usage(layout.LOCAL).free
 
 
+def threshold_bytes() -> int:
+    """Returns the free space below which the disk guard acts, or 0 if it is off."""
+    return int(layout.read(_THRESHOLD).strip() or _DEFAULT_THRESHOLD_BYTES)
+
+
 def reserve_bytes() -> int:
-    return int(layout.read(_THRESHOLD).strip() or _DEFAULT_THRESHOLD_BYTES) + _MARGIN_BYTES
+    return threshold_bytes() + _MARGIN_BYTES
 
 
 def require(size: int, keep_cache: str = "") -> None:

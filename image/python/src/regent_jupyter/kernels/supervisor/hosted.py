@@ -58,6 +58,10 @@ class Hosted(ABC):
     def take(self, client: Client, header: Json, parts: list[bytes]) -> None:
         """Handles one input."""
 
+    @abstractmethod
+    def notify(self, text: str) -> None:
+        """Tells the user why Regent has intervened."""
+
     @property
     def activity(self) -> str:
         return "idle"

@@ -11,7 +11,7 @@ from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import override
 
-from regent_jupyter.container import settings
+from regent_jupyter.container import settings, share
 from regent_jupyter.container.tasks import spawn
 from regent_jupyter.outputs.flusher import Flusher
 
@@ -28,6 +28,8 @@ RUNTIME = Path("/run/regent/jupyter")
 USUAL_BYTES, MOST_BYTES = 8 << 20, 64 << 20
 ESSENTIAL = {"comm_open", "comm_close", "error"}
 DROPPED = {"name": "stderr", "text": "\nregent: some output was dropped, because the buffer was full\n"}
+RESTARTED = "this kernel has restarted since its last cell."
+WRITES_BLOCKED = "The disk is full, so no file can be written. Delete files that you do not need."
 # As in Jupyter, these requests do not keep a kernel from being culled.
 PASSIVE = {"kernel_info_request", "comm_info_request", "debug_request", "interrupt_request", "shutdown_request"}
 ACTIVITY_EVERY_S = 1
@@ -80,8 +82,8 @@ class Kernel(Hosted):
         self._cells: dict[str, bytes] = {}
         # The requests that run an editor's own code, whose output no user sees.
         self._hidden: set[str] = set()
-        # Why the previous process was killed, if no cell was running that could show it.
-        self._unreported_kill: str | None = None
+        # What the user must be told, if no cell was running that could show it.
+        self._unreported: list[str] = []
         # The requests that hold up the shell: cells from when they are sent, and callbacks of widgets while they run.
         self._blocking: set[str] = set()
         self._widgets = Widgets(self)
@@ -267,10 +269,25 @@ class Kernel(Hosted):
 
     def _explain_kill(self, reason: str | None) -> None:
         """Shows the reason as an error of the running cells, or else above the output of the user's next cell."""
-        self._unreported_kill = None if self._cells.keys() - self._hidden else reason
-        if reason:
+        if reason is None:
+            # The restart was requested, or has another cause.
+            self._unreported = [text for text in self._unreported if not text.startswith(RESTARTED)]
+        else:
+            if not self._cells.keys() - self._hidden:
+                self._unreported.append(f"{RESTARTED} {reason}")
             for parent in self._cells.values():
                 self._add_output("error", {"ename": "OutOfMemory", "evalue": reason, "traceback": [reason]}, parent)
+
+    @override
+    def notify(self, text: str) -> None:
+        """Shows the text in the running cell, or else above the output of the user's next cell."""
+        if not self._cells.keys() - self._hidden:
+            self._unreported.append(text)
+        for parent in self._cells.values():
+            self._add_notice(text, parent)
+
+    def _add_notice(self, text: str, parent: bytes) -> None:
+        self._add_output("stream", {"name": "stderr", "text": f"regent: {text}\n"}, parent)
 
     def _add_output(self, kind: str, content: Json, parent: bytes) -> None:
         parts = message(kind, content, self._session, parent)
@@ -312,10 +329,11 @@ class Kernel(Hosted):
             with _tracking_widgets():
                 parts = self._widgets.on_broadcast(kind, Cause(parts[1], parent), parts)
             self.publish(Entry(channel, parts, is_essential=kind in ESSENTIAL))
-            if kind == "execute_input" and self._unreported_kill and request not in self._hidden:
-                notice = f"regent: this kernel has restarted since its last cell. {self._unreported_kill}\n"
-                self._unreported_kill = None
-                self._add_output("stream", {"name": "stderr", "text": notice}, parts[1])
+            if kind == "execute_input" and request not in self._hidden:
+                while self._unreported:
+                    self._add_notice(self._unreported.pop(0), parts[1])
+            elif kind == "error" and b"File too large" in parts[3] and share.reserved_bytes():
+                self._add_notice(WRITES_BLOCKED, parts[1])
         self.journal.on_message(kind, request, parts)
         if channel == "iopub" and str(parent.get("msg_type")) not in PASSIVE and time.time() > self.active_at + ACTIVITY_EVERY_S:
             self.active_at = time.time()

@@ -21,6 +21,12 @@ COUNTERS = (
 )
 
 
+def append_report(fields: dict[str, object]) -> None:
+    at = datetime.now(UTC).isoformat(timespec="milliseconds").replace("+00:00", "Z")
+    with suppress(OSError), open(REPORTS, "a") as reports:
+        reports.write(json.dumps({**fields, "at": at}) + "\n")
+
+
 def _oom_kills() -> int | None:
     for path in COUNTERS:
         with suppress(OSError, ValueError, KeyError):
@@ -62,7 +68,5 @@ class KillReport:
             explained = max(KillReport._explained, self._kills_before)
             if is_out_of_memory := kills > explained:
                 KillReport._explained = explained + 1
-        at = datetime.now(UTC).isoformat(timespec="milliseconds").replace("+00:00", "Z")
-        with suppress(OSError), open(REPORTS, "a") as reports:
-            reports.write(json.dumps({"kernelOf": self._notebook, "outOfMemory": is_out_of_memory, "at": at}) + "\n")
+        append_report({"kernelOf": self._notebook, "outOfMemory": is_out_of_memory})
         return bool(is_out_of_memory)

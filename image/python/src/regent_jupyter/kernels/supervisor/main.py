@@ -10,6 +10,7 @@ from pathlib import Path
 
 from regent_jupyter import jobs
 from regent_jupyter.container import remount
+from regent_jupyter.container.tasks import spawn
 from regent_jupyter.dashboards.links import link_environment
 from regent_jupyter.kernels.link import PORT, SOCKET, tls_context
 
@@ -33,6 +34,7 @@ async def serve() -> None:
     logging.basicConfig(format="kernels: %(message)s")
     service = Service()
     remount.watch_container(log)
+    spawn(service.disk_guard.run())
     async with (
         await asyncio.start_unix_server(service.accept, SOCKET),
         await asyncio.start_unix_server(service.jobs.accept, jobs.SOCKET, limit=jobs.MAX_LINE_BYTES),

@@ -11,6 +11,7 @@ from regent_jupyter.dashboards.tunnel import serve_port
 
 from ..link import Json, Link
 from ..share_probe import storage_state
+from .disk_guard import DiskGuard
 from .job_service import JobService
 from .kernel import Kernel
 from .saving import FLUSH_TIMEOUT_S, save_all
@@ -24,6 +25,7 @@ class Service:
     def __init__(self) -> None:
         self._table = Table(self._report)
         self.jobs = JobService(self._table.runs)
+        self.disk_guard = DiskGuard(self._table)
         self._meter = UsageMeter()
         self._epoch: list[int] = []
         self._manager: Link | None = None

@@ -65,6 +65,10 @@ class Terminal(Hosted):
             self._resize()
 
     @override
+    def notify(self, text: str) -> None:
+        self.publish(Entry("stdout", [f"\r\nregent: {text}\r\n".encode(errors="replace")]))
+
+    @override
     def client_left(self) -> None:
         self._resize()
 
