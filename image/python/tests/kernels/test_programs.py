@@ -47,7 +47,7 @@ def test_everything_in_a_terminal_but_an_idle_shell_is_work(shell, line, expecte
     assert_programs(Owners(-1, {shell.pid: "terminal 1"}, ()), "terminal 1", expected)
 
 
-def test_an_adopted_process_is_work_but_the_child_of_a_kernel_is_not(shell, tmp_path):
+def test_an_adopted_process_is_work_but_the_child_of_a_job_is_not(shell, tmp_path):
     (tmp_path / "worker").symlink_to("/bin/sleep")
     shell.stdin.write(f"{tmp_path}/worker 900\n".encode())
     assert_programs(Owners(-1, {}, {shell.pid}), "an SSH login", ["worker"])

@@ -25,8 +25,7 @@ async def await_listing(kernel, terminal, expected):
 async def test_a_program_in_a_terminal_is_busy_and_keeps_a_save_from_ending_the_wait(api, jp_ws_fetch, sockets, monkeypatch):
     monkeypatch.setattr(link, "SOCKET", f"{sockets}/supervisor")
     kernel, name = (await api("POST", "kernels", {}))["id"], (await api("POST", "terminals", {}))["name"]
-    await (notebook := Script("kernels", kernel, jp_ws_fetch)).connect()
-    await notebook.execute("import subprocess; worker = subprocess.Popen(['sleep', '900'])")
+    await Script("kernels", kernel, jp_ws_fetch).connect()
     await (terminal := Script("terminals", name, jp_ws_fetch)).connect()
     await terminal.run("first")
     idle, label = {"id": kernel, "notebook": None, "busy": False}, f"sleep in terminal {name}"
@@ -36,3 +35,24 @@ async def test_a_program_in_a_terminal_is_busy_and_keeps_a_save_from_ending_the_
     await await_listing(kernel, f"terminal {name}", [idle, {"id": label, "notebook": label, "busy": True, "isProgram": True}])
     await api("DELETE", f"kernels/{kernel}")
     assert (await command.run({"purpose": "save", "timeoutS": 10, "mayWait": True}))["isBusy"]
+
+
+@pytest.mark.usefixtures("links")
+async def test_a_program_that_a_finished_cell_has_started_is_busy_but_an_idle_pool_is_not(api, jp_ws_fetch, sockets, monkeypatch):
+    monkeypatch.setattr(link, "SOCKET", f"{sockets}/supervisor")
+    kernel = (await api("POST", "kernels", {}))["id"]
+    await (notebook := Script("kernels", kernel, jp_ws_fetch)).connect()
+    idle = {"id": kernel, "notebook": None, "busy": False}
+
+    async def await_programs(*names):
+        programs = [{"id": f"{name} in {kernel}", "notebook": f"{name} in {kernel}", "busy": True, "isProgram": True} for name in names]
+        await await_listing(kernel, f" in {kernel}", [idle, *programs])
+
+    await notebook.execute("import multiprocessing as mp, subprocess; program = subprocess.Popen(['sleep', '900'])")
+    await await_programs("sleep")
+    await notebook.execute("program.kill(); pools = [mp.get_context(kind).Pool(1) for kind in ('fork', 'spawn')]")
+    await await_programs()
+    work = "open('/proc/self/comm', 'wb', 0).write(b'worker')\nwhile True: pass"
+    await notebook.execute(f"pools[0].apply_async(exec, [{work!r}])")
+    await await_programs("worker")
+    await notebook.execute("for pool in pools: pool.terminate()")

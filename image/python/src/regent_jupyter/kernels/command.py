@@ -21,7 +21,7 @@ async def list_work() -> list[Json]:
     """Lists the kernels, the runs of jobs and the users' programs. Reading /proc may block, so the supervisor does not do it."""
     reply = await ask({"purpose": "list"})
     operators = {int(path.split("/")[2]) for path in os.environ.get("REGENT_OPERATOR_PROCESSES", "").split()}
-    labels = running_programs(Owners(reply["pid"], dict(reply["children"]), operators))
+    labels = running_programs(Owners(reply["pid"], dict(reply["children"]), operators, reply["idleKernels"]))
     return [*reply["kernels"], *({"id": label, "notebook": label, "busy": True, "isProgram": True} for label in labels)]
 
 

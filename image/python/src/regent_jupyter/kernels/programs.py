@@ -1,11 +1,10 @@
 """
-Finds the programs that users run in terminals, in SSH logins and in the background. The planned removal of this container waits for them.
-
-The children of a kernel or a job belong to it, because libraries keep idle workers there. A program is named without its arguments, which
-may hold secrets.
+Finds the programs that users run in terminals, in SSH logins, below an idle kernel and in the background. The planned removal of this
+container waits for them. A program is named without its arguments, which may hold secrets.
 """
 
 import os
+import re
 from collections import defaultdict
 from collections.abc import Collection, Iterator, Mapping
 from contextlib import suppress
@@ -17,7 +16,11 @@ SHELLS = {"bash", "sh", "dash", "zsh", "fish", "ksh", "mksh", "csh", "tcsh"}
 OPTIONS_WITH_VALUE = {b"--rcfile", b"--init-file", b"-o", b"-O"}
 # These only serve other programs, and never exit by themselves.
 HELPERS = {"tmux: server", "tmux: client", "screen", "ssh-agent", "gpg-agent", "dirmngr", "keyboxd", "scdaemon", "sshd-session"}
-# /usr/lib/regent/login sets this for Regent's own commands.
+# The command lines of a pool's workers and trackers contain one of these.
+POOLS = (b"multiprocessing.", b"loky.", b"debugpy")
+# Part of the command line of a kernel, of the programs that wrap it, and of its forks.
+CONNECTION_FILE = re.compile(rb"/kernel-[\w-]+\.json")
+# /usr/lib/regent/login and regent_checkpoint set this for Regent's own commands.
 OWN_COMMAND = b"REGENT_OWN_COMMAND=1"
 # /usr/lib/regent/expendable gives it to everything that a user starts.
 USERS_OOM_SCORE = b"1000"
@@ -39,10 +42,12 @@ class Owners(NamedTuple):
     """The processes whose descendants have a known origin."""
 
     supervisor: int
-    # The place of each child that the supervisor has started; None for a kernel or a job. It has adopted its other children.
+    # The place of each child that the supervisor has started; None for a busy kernel or a job. It has adopted its other children.
     children: Mapping[int, str | None]
     # The processes of operators' logins as root. Regent's own commands are root's other logins.
     operators: Collection[int]
+    # Those of the children that are kernels.
+    kernels: Collection[int] = ()
 
 
 def running_programs(owners: Owners) -> list[str]:
@@ -82,13 +87,15 @@ def _place(process: Process, processes: Mapping[int, Process], owners: Owners) -
     ancestor = process
     # Process ids are reused, so the parents that were read at different times may form a cycle.
     for _ in processes:
+        if ancestor.pid in owners.kernels and (ancestor == process or _serves_kernel(process)):
+            return None
         if ancestor.pid in owners.children:
             return owners.children[ancestor.pid]
         if ancestor.pid in owners.operators:
             return LOGIN
         if ancestor.name == "sshd-session":
             is_users = ancestor.uid == os.getuid() and _is_expendable(process)
-            return LOGIN if is_users and OWN_COMMAND not in _read(process.pid, "environ").split(b"\0") else None
+            return LOGIN if is_users and not _is_own(process) else None
         if ancestor.parent == owners.supervisor:
             return BACKGROUND
         if ancestor.name == "runsv":
@@ -97,6 +104,19 @@ def _place(process: Process, processes: Mapping[int, Process], owners: Owners) -
             break
         ancestor = processes[ancestor.parent]
     return BACKGROUND if process.uid == os.getuid() and _is_expendable(process) else None
+
+
+def _serves_kernel(process: Process) -> bool:
+    """Libraries keep workers for as long as their kernel lives, so a worker is work only while it computes."""
+    command = _read(process.pid, "cmdline")
+    is_kernel = CONNECTION_FILE.search(command) is not None
+    if _is_own(process) or (is_kernel and process.has_executed):
+        return True
+    return (is_kernel or any(pool in command for pool in POOLS)) and process.state not in "RD"
+
+
+def _is_own(process: Process) -> bool:
+    return OWN_COMMAND in _read(process.pid, "environ").split(b"\0")
 
 
 def _is_expendable(process: Process) -> bool:

@@ -65,9 +65,11 @@ class Table:
     def work(self) -> Json:
         """What a planned removal of this container waits for, and the children by which programs.py finds the rest."""
         kernels = [_describe(kernel, kernel.is_busy) | ({"isUnsavable": True} if kernel.is_unsavable else {}) for kernel in self.kernels]
-        terminals = {one.child.pid: one for one in self.hosted.values() if isinstance(one, Terminal) and one.child}
-        children = [(pid, f"terminal {terminals[pid].record['name']}" if pid in terminals else None) for pid in self._children.pids]
-        return {"kernels": [*kernels, *self._runs()], "pid": os.getpid(), "children": children}
+        idle = {one.child.pid: _describe(one, False)["notebook"] or one.id for one in self.kernels if one.child and not one.is_busy}
+        terminals = [one for one in self.hosted.values() if isinstance(one, Terminal)]
+        places = idle | {one.child.pid: f"terminal {one.record['name']}" for one in terminals if one.child}
+        children = [(pid, places.get(pid)) for pid in self._children.pids]
+        return {"kernels": [*kernels, *self._runs()], "pid": os.getpid(), "children": children, "idleKernels": list(idle)}
 
     def _runs(self) -> list[Json]:
         """A run counts as a busy kernel."""
