@@ -110,7 +110,7 @@ test('after a kill at the switch, up has every file with its attributes, and run
   assert.match(await sh(join(share, 'notebooks/work'), 'getfacl -n acl acl/file'), /default:group:55:r--.*user:4321:r--/s);
   assert.equal(await sh(join(share, 'notebooks/work'), 'du -m sparse'), '1\tsparse\n');
   assert.equal(
-    await asUser('cat /shared/notebooks/{later.txt,work/outdated}; etcdctl get app/key'),
+    await asUser('cd /shared/notebooks; cat later.txt work/outdated; etcdctl get app/key'),
     'later\nnew and longer\napp/key\nkept',
   );
   assert.doesNotMatch(await regent('status', '--json'), /glusterd|share-agent/);
