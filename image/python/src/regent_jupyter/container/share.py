@@ -30,7 +30,7 @@ def reserved_bytes() -> int:
 
 def require_space(target: str) -> None:
     """Raises OSError with ENOSPC if the users' writes are blocked, and `target` is on the share's disk."""
-    if reserved_bytes() and os.stat(os.path.dirname(target)).st_dev == os.stat(HOME).st_dev:
+    if os.path.exists(DISK_FULL) and os.stat(os.path.dirname(target)).st_dev == os.stat(HOME).st_dev:
         raise OSError(errno.ENOSPC, os.strerror(errno.ENOSPC), target)
 
 
