@@ -15,6 +15,7 @@ from regent_jupyter.contents.atomic import replacement_file
 from regent_jupyter.contents.stream import PIECE_BYTES, Content, busy_error
 from regent_jupyter.contents.trees import status_of
 
+from .compression import compressor_for, sample_of
 from .files import stored_bytes
 
 # No ref reaches the blobs, so `git gc` would remove them if they were not precious.
@@ -43,13 +44,15 @@ class Objects:
     def write(self, content: Content) -> tuple[str, int]:
         """Stores content, and returns the blob's name and its size on the share."""
         digest = hashlib.sha256(header := _header(content.size))
+        samples: list[bytes] = []
         for piece in content:
             digest.update(piece)
+            samples.append(sample_of(piece))
         path = self.path(blob := digest.hexdigest())
         if status := status_of(str(path)):
             return blob, stored_bytes(status.st_size)
         path.parent.mkdir(parents=True, exist_ok=True)
-        compressor = zlib.compressobj(zlib.Z_BEST_SPEED)
+        compressor = compressor_for(samples)
         with replacement_file(str(path)) as file:
             file.write(compressor.compress(header))
             digest = hashlib.sha256(header)
