@@ -61,7 +61,7 @@ export interface Cluster {
   readonly api: ApiClient;
   /** Present if the daemon at the given address stands by. */
   readonly standby?: Standby | undefined;
-  /** Whether this machine is known to have a route to the containers. If not, SSH is tunnelled through the API. */
+  /** Whether the containers are on this machine, which then has a route to them. If not, SSH is tunnelled through the API. */
   readonly hasContainerRoute: boolean;
   readonly status: (verbose: boolean) => Promise<StatusReport | StatusWithoutDaemon>;
   readonly verify: () => Promise<Verification>;

@@ -19,9 +19,17 @@ export interface Login {
   readonly user: string;
   readonly address: string;
   readonly authorize: (publicKey: string) => Promise<LoginGrant>;
-  /** Connects to the container's sshd. Default: OpenSSH connects to the address itself. */
+  /** Connects to the container's sshd. Default: the container is on this machine, and OpenSSH connects to its address. */
   readonly openTunnel?: () => Promise<Duplex>;
 }
+
+/** With the CPU's AES instructions, this cipher is several times as fast as OpenSSH's first choice. */
+const cipher = { Ciphers: '^aes256-gcm@openssh.com' };
+/**
+ * For a connection that never leaves this machine. The post-quantum key exchange protects recorded traffic, and takes most of a login's
+ * time before OpenSSH 9.9.
+ */
+const localKeyExchange = { KexAlgorithms: '^curve25519-sha256' };
 
 export const knownHostsOf = (hostCas: readonly string[]): string => hostCas.map((ca) => `@cert-authority * ${ca}\n`).join('');
 
@@ -52,7 +60,7 @@ export async function withLogin(
   const { privateKey, publicKey } = makeKeyPair('regent-cli');
   const { certificate, hostCas } = await authorize(publicKey);
   const relay = openTunnel === undefined ? null : await relayOnce(await openTunnel());
-  const route = relay === null ? {} : { HostName: '127.0.0.1', Port: (relay.address() as AddressInfo).port };
+  const route = relay === null ? localKeyExchange : { HostName: '127.0.0.1', Port: (relay.address() as AddressInfo).port };
   return withTerminal(async (terminal) => {
     // Created with mode 0700.
     const folder = await mkdtemp(join(tmpdir(), 'regent-ssh-'));
@@ -63,6 +71,7 @@ export async function withLogin(
       await writeFile(join(folder, 'known_hosts'), knownHostsOf(hostCas));
       const options = Object.entries({
         ...route,
+        ...cipher,
         CertificateFile: `"${key}-cert.pub"`,
         IdentitiesOnly: 'yes',
         IdentityAgent: 'none',
