@@ -1,11 +1,12 @@
 /** The client of the operator API. */
-import { request, type IncomingMessage } from 'node:http';
+import type { IncomingMessage } from 'node:http';
 import type { Duplex } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { setTimeout as delay } from 'node:timers/promises';
 import { MachineError, RegentError, errorMessageOf } from '../domain/errors.ts';
 import type { OperatorCommand } from '../domain/changes/operator-commands.ts';
 import type { ClusterStatus } from '../domain/monitoring/status.ts';
+import { http } from '../util/http.ts';
 import { decodeError, hasCode, unknownOutcome, unsupportedByDaemon } from './errors.ts';
 import { tunnelProtocol, type AnyRoute, type Route, type StreamRoute, type TunnelRoute } from './route.ts';
 import { getStatus, sendOrder } from './routes/cluster.ts';
@@ -189,7 +190,8 @@ function send(socket: Duplex, route: AnyRoute, input: unknown, signal: AbortSign
   const path = query === '' ? route.path : `${route.path}?${query}`;
   const headers = kind === 'tunnel' ? { connection: 'upgrade', upgrade: tunnelProtocol } : { 'content-type': 'application/json' };
   return new Promise((resolve, reject) => {
-    request({ createConnection: () => socket, method, path, headers, signal }, resolve)
+    http
+      .request({ createConnection: () => socket, method, path, headers, signal }, resolve)
       .on('upgrade', (response, _, head) => {
         socket.unshift(head);
         resolve(response);

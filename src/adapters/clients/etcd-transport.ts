@@ -1,9 +1,7 @@
 /** Persistent HTTP connections to etcd, shared by all clients of a process that use the same certificate files. */
 import { readFileSync } from 'node:fs';
 import type { Agent, ClientRequest, IncomingMessage, RequestOptions } from 'node:http';
-
-// An import statement would load every export of the module, including undici: 37 ms and 16 MB in programs that run for 30 ms.
-const http = process.getBuiltinModule('node:http');
+import { http } from '../../util/http.ts';
 
 /** Paths of PEM files. */
 export interface TlsFiles {

@@ -37,6 +37,7 @@ const basics = [
   'sh',
   'sha256sum',
   'sort',
+  'sync',
   'tail',
   'tar',
   'gzip',

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
-import { chmodSync, chownSync, existsSync, mkdirSync, readFileSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { chmodSync, chownSync, existsSync, mkdirSync, readdirSync, readFileSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
 import { test } from 'node:test';
 
 import { FakeCheckout, needsPrivileges } from './fake-checkout.ts';
@@ -23,6 +23,23 @@ test('a second run installs nothing and logs nothing', async () => {
   const ended = await checkout.run(['status']);
   assert.deepEqual(checkout.calls(), before);
   assert.equal(ended.stderr, '');
+});
+
+test('Node starts from a snapshot, which is created once and goes with that Node', async () => {
+  using checkout = new FakeCheckout();
+  checkout.offerNode(`exec '${process.execPath}' "$@"`);
+  writeFileSync(join(checkout.root, 'src/cli/main.ts'), 'console.log([...process.execArgv, ...process.argv.slice(2)].join(" "));');
+  const snapshot = join(checkout.root, 'node_modules/node/startup.blob');
+  assert.equal((await checkout.run(['status'])).stdout, `--snapshot-blob ${snapshot} status\n`);
+  const { ino } = statSync(snapshot);
+  await checkout.run(['status']);
+  assert.equal(statSync(snapshot).ino, ino);
+
+  writeFileSync(join(checkout.root, 'tools/node/linux-64.txt'), 'newer');
+  // This Node writes a snapshot that it cannot load.
+  checkout.offerNode('[ "$1" != --snapshot-blob ] || { echo part >"$2"; [ "$3" = --build-snapshot ]; exit; }; echo "$2"');
+  const { code, stdout } = await checkout.run(['status']);
+  assert.deepEqual([code, stdout, readdirSync(dirname(snapshot))], [0, 'status\n', ['bin', 'stamp']]);
 });
 
 test('the launcher works through a symlink and from another directory', async () => {

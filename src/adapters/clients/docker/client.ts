@@ -1,9 +1,9 @@
 /** dockerode on a UNIX socket, with API version negotiation and deadlines. */
-import { Agent } from 'node:http';
 import { createConnection, type Socket } from 'node:net';
 import { inspect } from 'node:util';
 import type Dockerode from 'dockerode';
 import { apiVersionFor, isVersionError } from '../../../protocols/docker/api-version.ts';
+import { http } from '../../../util/http.ts';
 import { createDockerode } from './load.ts';
 
 /** The engine answered with an error status. */
@@ -60,7 +60,7 @@ export class DockerClient {
     const { socketPath } = this;
     const failure = Promise.withResolvers<never>();
     let socket: Socket | undefined;
-    const agent = Object.assign(new Agent(), {
+    const agent = Object.assign(new http.Agent(), {
       // dockerode never settles if the engine dies in the middle of a response, such as that of `wait`.
       createConnection: () =>
         (socket = createConnection({ path: socketPath }).on('close', () =>

@@ -1,4 +1,4 @@
-import { request } from 'node:http';
+import { http } from '../../../util/http.ts';
 import { MachineError } from '../../../domain/errors.ts';
 import type { LocalCluster } from '../description.ts';
 import { ignoredVariables } from '../../../util/program-environment.ts';
@@ -30,7 +30,7 @@ export async function runDocker(
  */
 export function enginePings(dockerHost: string, withinMs: number): Promise<boolean> {
   return new Promise((resolve) => {
-    const ping = request(
+    const ping = http.request(
       { socketPath: dockerHost.replace(/^unix:\/\//, ''), path: '/_ping', signal: AbortSignal.timeout(withinMs) },
       (response) => {
         response.resume();
