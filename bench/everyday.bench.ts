@@ -3,7 +3,7 @@
  * with a small and a ten times larger one. REGENT_BENCH_PARTS selects among them.
  */
 import { compare, type Workload } from './compare.ts';
-import { timeCommands } from './everyday/commands.ts';
+import { changes, queries, timeCommands } from './everyday/commands.ts';
 import { folderOf, page, plotsOf, textFileOf } from './everyday/files.ts';
 import { sizes } from './everyday/jobs.ts';
 import { withPlainAndCluster, type Servers } from './everyday/plain.ts';
@@ -46,7 +46,8 @@ export const parts = new Map<string, Part | 'notebook-dir'>([
   ['packages', onShare(workloads.packages)],
   ['ssh', onShare(login)],
   ['cp', atBothSizes((scale) => copiesOf({ mib: 12 * scale, files: 60 * scale }))],
-  ['commands', ([, { name }]) => timeCommands(name)],
+  ['queries', ([, { name }]) => timeCommands(name, queries)],
+  ['changes', ([, { name }]) => timeCommands(name, changes)],
   ['notebook-dir', 'notebook-dir'],
 ]);
 
