@@ -2,7 +2,11 @@
  * Rotates a key while it is in use. A second key is trusted alongside it: first the next key, until everyone trusts it, and then the former
  * key, until no one uses it. Logins work after every step, and each step is idempotent.
  */
-import ssh2 from 'ssh2';
+import { createRequire } from 'node:module';
+import type { utils } from 'ssh2';
+
+// All of ssh2 takes more than twice as long to load, and `ssh` and `cp` need nothing else of it.
+const keygen = createRequire(import.meta.url)('ssh2/lib/keygen.js') as Pick<typeof utils, 'generateKeyPairSync'>;
 
 export interface KeyPair {
   /** OpenSSH private key, PEM. */
@@ -30,10 +34,9 @@ export type RenewalStep = 'prepare' | 'change' | 'finish';
 export function makeKeyPair(comment: string, kind: KeyKind = 'ed25519'): KeyPair {
   for (;;) {
     const generated =
-      kind === 'ed25519' ? ssh2.utils.generateKeyPairSync(kind, { comment }) : ssh2.utils.generateKeyPairSync(kind, { comment, bits: 256 });
+      kind === 'ed25519' ? keygen.generateKeyPairSync(kind, { comment }) : keygen.generateKeyPairSync(kind, { comment, bits: 256 });
     // ssh2 1.17 drops a leading zero byte from a public key, which makes one key in 256 unusable. Generate another one.
-    const publicKey = ssh2.utils.parseKey(generated.public);
-    if (!(publicKey instanceof Error) && publicKey.getPublicSSH().length === publicKeyBytes[kind])
+    if (Buffer.from(generated.public.split(' ')[1] ?? '', 'base64').length === publicKeyBytes[kind])
       return { privateKey: generated.private, publicKey: generated.public };
   }
 }

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
+import { createRequire } from 'node:module';
 import { test } from 'node:test';
-import ssh2 from 'ssh2';
 import { makeKeyPair } from '../../../../src/adapters/ssh/key-ring.ts';
 
 /** An ed25519 public key of this many bytes, in OpenSSH's format. */
@@ -11,7 +11,8 @@ function publicKeyOf(length: number): string {
 
 test('a generated key that is unreadable or lacks a byte is discarded', (t) => {
   const generated = ['unreadable', publicKeyOf(31), publicKeyOf(32)];
-  t.mock.method(ssh2.utils, 'generateKeyPairSync', () => ({
+  const keygen = createRequire(import.meta.url)('ssh2/lib/keygen.js') as { generateKeyPairSync: () => object };
+  t.mock.method(keygen, 'generateKeyPairSync', () => ({
     private: '',
     public: generated.shift() ?? assert.fail('no key was accepted'),
   }));
