@@ -1,6 +1,6 @@
 /** A fake of the Docker API that the embedded agent uses. Its containers run no process. */
 import { randomBytes } from 'node:crypto';
-import { createServer, type Server } from 'node:http';
+import { createServer, type Server, type ServerResponse } from 'node:http';
 
 interface Container {
   readonly id: string;
@@ -30,6 +30,7 @@ export class FakeDocker {
       request.on('data', (chunk: Buffer) => chunks.push(chunk));
       request.on('end', () => {
         const url = new URL(request.url ?? '/', 'http://docker');
+        if (url.pathname.endsWith('/events')) return this.#sendEvents(url, response);
         const respond = (status: number, body?: unknown): void => {
           response.writeHead(status, { 'content-type': 'application/json' });
           response.end(body === undefined ? '' : JSON.stringify(body));
@@ -48,7 +49,7 @@ export class FakeDocker {
     this.#server.closeAllConnections();
   }
 
-  /** Whether `/events` reports a recent OOM kill. */
+  /** Whether `/events` reports an OOM kill before each exit. */
   isOutOfMemory = false;
 
   /** Runs the equivalent of `docker kill` on every container. */
@@ -56,9 +57,17 @@ export class FakeDocker {
     for (const { kill } of this.#containers.values()) kill();
   }
 
+  #sendEvents({ searchParams }: URL, response: ServerResponse): void {
+    const { container } = JSON.parse(searchParams.get('filters') ?? '') as { container: readonly [string] };
+    response.flushHeaders();
+    void this.#containers.get(container[0])?.exited.then((code) => {
+      for (const Action of this.isOutOfMemory ? ['oom', 'die'] : ['die'])
+        response.write(`${JSON.stringify({ Action, time: 0, Actor: { Attributes: { exitCode: String(code) } } })}\n`);
+    });
+  }
+
   #handle(method: string, url: URL, body: string, respond: (status: number, body?: unknown) => void): void {
     if (url.pathname === '/version') return respond(200, { ApiVersion: '1.41', MinAPIVersion: '1.12' });
-    if (url.pathname.endsWith('/events')) return respond(200, this.isOutOfMemory ? { Action: 'oom' } : undefined);
     const [, , , id = '', verb = ''] = url.pathname.split('/');
     if (id === 'create') return this.#create(url.searchParams.get('name') ?? '', JSON.parse(body) as Container['config'], respond);
     if (id === 'json') return respond(200, []);
@@ -71,7 +80,6 @@ export class FakeDocker {
     }
     if (verb === 'start') return respond(204);
     if (verb === 'json') return respond(200, inspect(container));
-    if (verb === 'wait') return void container.exited.then((code) => respond(200, { StatusCode: code }));
     if (verb === 'kill') {
       container.kill();
       return respond(204);

@@ -61,7 +61,7 @@ export class DockerClient {
     const failure = Promise.withResolvers<never>();
     let socket: Socket | undefined;
     const agent = Object.assign(new http.Agent(), {
-      // dockerode never settles if the engine dies in the middle of a response, such as that of `wait`.
+      // dockerode never settles if the engine dies in the middle of a response, such as a stream of events.
       createConnection: () =>
         (socket = createConnection({ path: socketPath }).on('close', () =>
           setImmediate(() => failure.reject(new Error('the connection closed before the response was complete'))),

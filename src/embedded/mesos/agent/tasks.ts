@@ -10,7 +10,7 @@ import { seconds } from '../clock.ts';
 import { log } from '../http.ts';
 import type { Cni } from './cni.ts';
 import { cniNetworkOf, containerConfig, needsContainer, type NetworkInfo } from './container-config.ts';
-import { addressOf, DockerError, type Docker, type Inspected } from './docker.ts';
+import { addressOf, DockerError, type Docker, type Exit, type Inspected } from './docker.ts';
 import { followExecutor, signalCommand, startExecutor, type ExitStatus } from './executor.ts';
 import { isProgrammed } from './felix-status.ts';
 import { Removals } from './removals.ts';
@@ -212,19 +212,18 @@ export class Tasks {
   #watch(task: StoredTask, dockerId: string): void {
     const { docker } = this.#options;
     docker.wait(dockerId).then(
-      (code) => void this.#containerEnded(task, code),
+      (exit) => this.#containerEnded(task, exit),
       (error: unknown) => {
-        if (error instanceof DockerError && error.status === 404) return void this.#containerEnded(task, 137);
+        if (error instanceof DockerError && error.status === 404) return this.#containerEnded(task, { code: 137, isOutOfMemory: false });
         setTimeout(() => this.#watch(task, dockerId), 200);
       },
     );
   }
 
-  async #containerEnded(task: StoredTask, code: number): Promise<void> {
+  #containerEnded(task: StoredTask, exit: Exit): void {
+    const { code } = exit;
     const state = task.killed ? 'TASK_KILLED' : code === 0 ? 'TASK_FINISHED' : 'TASK_FAILED';
-    const { docker } = this.#options;
-    const isOutOfMemory =
-      state === 'TASK_FAILED' && task.dockerId !== null && (await docker.hasRunOutOfMemory(task.dockerId).catch(() => false));
+    const isOutOfMemory = state === 'TASK_FAILED' && exit.isOutOfMemory;
     // Send the status first, so that the scheduler does not wait for the container's removal.
     this.#end(task, state, {
       message: `${isOutOfMemory ? 'Memory limit exceeded: ' : ''}Container exited with status ${code}`,

@@ -11,7 +11,7 @@ import { join } from 'node:path';
 import { json } from 'node:stream/consumers';
 import { test, type TestContext } from 'node:test';
 import { createDockerEngine } from '../../../../src/adapters/docker/engine.ts';
-import { createDocker } from '../../../../src/embedded/mesos/agent/docker.ts';
+import { createDocker, type Exit } from '../../../../src/embedded/mesos/agent/docker.ts';
 
 async function started(t: TestContext, server: Server): Promise<Server> {
   t.after(() => server.close().closeAllConnections());
@@ -50,10 +50,43 @@ test('a redirect is not followed', async (t) => {
   await assert.rejects(docker.withLabel('x'), /redirects/);
 });
 
+/** Waits for a container that has the given state, and whose events `send` writes. */
+async function waitFor(t: TestContext, State: object, send: RequestListener): Promise<Exit> {
+  const respond: RequestListener = (request, response) =>
+    request.url?.includes('/events') === true ? send(request, response) : response.end(JSON.stringify({ State }));
+  return createDocker(await engine(t, respond)).wait('c');
+}
+
+const eventOf = (Action: string, time: number): string => `${JSON.stringify({ Action, time, Actor: { Attributes: { exitCode: '3' } } })}\n`;
+
 test('waiting for a container fails if the engine stops after the headers', async (t) => {
-  const killed = await engine(t, (_, response) => response.write(' ', () => response.destroy()));
-  await assert.rejects(createDocker(killed).wait('c'), /connection closed/);
-  await assert.rejects(createDocker(await engine(t, (_, response) => response.end())).wait('c'), /no exit code/);
+  await assert.rejects(
+    waitFor(t, { Running: true }, (_, response) => response.write(eventOf('oom', 1), () => response.destroy())),
+    /connection closed|aborted/,
+  );
+  await assert.rejects(
+    waitFor(t, { Running: true }, (_, response) => response.end()),
+    /no exit code/,
+  );
+});
+
+test('an exit is reported with its event, which ends the subscription, and only a recent OOM kill explains it', async (t) => {
+  for (const [oomTime, isOutOfMemory] of [
+    [98, true],
+    [10, false],
+  ] as const) {
+    const closed = Promise.withResolvers<void>();
+    const exit = await waitFor(t, { Running: true }, (_, response) =>
+      response.on('close', closed.resolve).write(eventOf('oom', oomTime) + eventOf('die', 100)),
+    );
+    assert.deepEqual(exit, { code: 3, isOutOfMemory });
+    await closed.promise;
+  }
+});
+
+test('a container whose exit is no longer among the events has the exit code of its state', async (t) => {
+  const exit = await waitFor(t, { Running: false, ExitCode: 7 }, ({ url = '' }, response) => url.includes('until=') && response.end());
+  assert.deepEqual(exit, { code: 7, isOutOfMemory: false });
 });
 
 test("a container's environment is sent only in the body", async (t) => {

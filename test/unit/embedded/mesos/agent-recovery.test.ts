@@ -48,7 +48,6 @@ function agentOf(
       engine.delete(id);
       return Promise.resolve();
     },
-    hasRunOutOfMemory: () => Promise.resolve(false),
     withLabel: () => Promise.resolve([...engine.keys()]),
   };
   const cni: Cni = {
