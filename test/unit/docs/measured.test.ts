@@ -95,17 +95,16 @@ test("the README's figures match the results", () => {
     medianMs('failover', /new kernel/, 2),
     medianMs('servers', /power cut/),
     medianMs('everyday', /commit/, 2),
-    medianMs('everyday', /commit.*`storage`/, 2),
     medianMs('everyday-servers', /commit/),
   ];
   assert.deepEqual(timesIn('README.md', 'Performance'), measured.map(seconds));
 });
 
 test("the manual's failover times match the results", () => {
-  // No benchmark writes these three figures.
+  // No benchmark writes these two figures.
   const msAfter = (text: string): number => Number(new RegExp(`${text}(\\d+) ms`).exec(results)?.[1]);
   const measured = [
-    [medianMs('failover', /new kernel/, 2), msAfter('a killed leader costs ')],
+    [medianMs('failover', /new kernel/, 2)],
     [msAfter('\\| A killed leader \\| '), medianMs('servers', /killed leader/)],
     [msAfter('\\| A power cut \\| '), medianMs('servers', /power cut/)],
   ];
@@ -113,14 +112,11 @@ test("the manual's failover times match the results", () => {
 });
 
 test("the manual's times for files match the results", () => {
-  const local = (job: string): number[] => [
-    medianMs('everyday', new RegExp(job), 1),
-    ...['.*`storage`', '.*`notebook-dir`', ''].map((setting) => medianMs('everyday', new RegExp(job + setting), 2)),
-  ];
-  const measured = [
-    ...['Save', 'Unpack', '`git add`', '`git status`'].flatMap((job) => [...local(job), medianMs('everyday-servers', new RegExp(job))]),
-    ...local('SQLite'),
-  ];
+  const measured = [/Save a notebook/, /Unpack/, /`git add`/, /`git status`/].flatMap((job) => [
+    medianMs('everyday', job, 1),
+    medianMs('everyday', job, 2),
+    medianMs('everyday-servers', job),
+  ]);
   assert.deepEqual(
     timesIn('docs/reference/performance.md', 'Files'),
     measured.map((ms) => (ms < 1_000 ? `${ms} ms` : seconds(ms))),
