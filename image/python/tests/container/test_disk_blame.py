@@ -55,7 +55,10 @@ def test_a_program_is_stopped_only_on_unambiguous_evidence() -> None:
     assert writers(Blame("/tmp/filler", files, {1: {10}, 2: {20}}), {1: {10}, 3: {30}}) == {10}
     assert writers(Blame("/tmp/filler", files, {}), {3: {30}}) == {30}
     assert writers(Blame("/tmp/filler", files, {2: {20}}), {3: {30}}) == set()
-    assert writers(Blame("/tmp", [], {1: {10}}), {3: {30}}) == {10}
+    assert writers(Blame("/tmp", [], {1: {10}}), {1: {11}, 3: {30}}) == {10}
+    assert writers(Blame("/tmp", [], {1: {10}}), {3: {30}}) == set()
+    # One program has written to another disk, and the one that allocated the file has exited.
+    assert writers(Blame("/tmp/filler", files, {2: {20}}), {}) == set()
     assert writers(Blame("/tmp", [], {1: {10}, 2: {20}}), {}) == set()
     assert writers(Blame("/tmp", [], {}), {3: {30}}) == set()
 

@@ -78,7 +78,7 @@ def writers(found: Blame, holders: Mapping[int, Collection[int]]) -> set[int]:
     Returns the processes to stop, or none if the evidence is ambiguous. `holders` has, by session, the processes that were seen with a
     blamed file open for writing, or else with a changing file of the blamed folder.
     """
-    # An open file in a folder such as /tmp is no evidence by itself.
-    candidates = found.suspects.keys() | (holders.keys() if found.files else set[int]())
-    sessions = (found.suspects.keys() & holders.keys()) or (candidates if len(candidates) == 1 else set[int]())
+    # A session that was not seen with such a file may have written to another disk. An open file in /tmp is no evidence by itself.
+    is_only_holder = bool(found.files) and not found.suspects and len(holders) == 1
+    sessions = holders.keys() if is_only_holder else found.suspects.keys() & holders.keys()
     return {pid for session in sessions for pid in (*found.suspects.get(session, ()), *(holders.get(session, ()) if found.files else ()))}
