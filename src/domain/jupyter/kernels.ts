@@ -114,7 +114,7 @@ export function failedKernelsOf(result: SavedKernels, kernels: readonly Kernel[]
 
 /** Matches the text, so that it also holds for the kernels that an upgrade moves. What an earlier move has lost is "not restored". */
 export const lacksSpace = ({ reason }: UnsavedVariable): boolean =>
-  /^(?!not restored).*(not enough free space on the share|No space left on device|Disk quota exceeded)/.test(reason);
+  /^(?!not restored).*(not enough free space on the share|No space left on device|Disk quota exceeded|File too large)/.test(reason);
 
 export const describeMissingSpace = (missingMib: number): string =>
   `${missingMib > 0 ? `about ${missingMib} MiB ` : ''}more free space on the share`;

@@ -1,6 +1,6 @@
 /** A cluster whose share and state are on one small disk, which notebooks fill in several ways. Each test continues from the last. */
 import assert from 'node:assert/strict';
-import { statfsSync, statSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, statfsSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, describe, test, type TestContext } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
@@ -146,6 +146,23 @@ describe('a notebook fills the share', () => {
     await eventually('the status asks for fewer files', async () => /Delete at least \d+ files/.exec(await regent('status')));
     assert.ok(statfsSync(folder).ffree > 1_000);
     await deleteInJupyter('small');
+  });
+
+  test('beside a data folder on another disk: only the writer fails, and it can still overwrite a file there', async (t) => {
+    const other = mkdtempSync('/srv/regent-test-');
+    t.after(() => regent('apply', '--unset', 'data').finally(() => rmSync(other, { recursive: true })));
+    await command('sh', ['-ec', 'cd "$0"; echo old >results; chmod 755 .; chown -R 41234:41234 .', other]);
+    await regent('apply', '--data', `${other}:rw`);
+    await eventually('the folder is shown', () => asUser(`cat ${other}/results`).catch(() => null));
+    const kernel = await jupyter.startKernel();
+    const fill = 'import time\nwith open("filler", "wb") as file:\n  while True: file.write(bytes(1 << 20)); time.sleep(0.002)';
+    assert.match(await jupyter.runInKernel(kernel, fill), /The disk is full/);
+    await awaitWrites(true);
+    assert.ok(freeMibAt(folder) > 512, 'the cluster has its reserve');
+    await jupyter.runInKernel(kernel, `with open("${other}/results", "w") as file: file.write("new")`);
+    await asUser(`echo er >>${other}/results`);
+    assert.equal(readFileSync(join(other, 'results'), 'utf8'), 'newer\n');
+    await deleteInJupyter('filler');
   });
 
   test('and the cluster replaces its leader, stops and starts on the full disk', async () => {

@@ -10,7 +10,7 @@ import { attempt } from '../../../util/attempt.ts';
 import { command } from '../../../util/process.ts';
 import type { LocalCluster } from '../description.ts';
 import { mounts } from '../host/mounts.ts';
-import { areWritesBlocked, setWriteBlock } from './write-block.ts';
+import { areWritesBlocked, blockWriters, hasOtherDisk, setWriteBlock } from './write-block.ts';
 
 /** One `fallocate` can fill any disk, and the cluster's own writes may then fail for this long. */
 const checkIntervalMs = 100;
@@ -23,22 +23,29 @@ const spaceFileOf = (stateDir: string): string => join(folderOf(stateDir), 'spac
 
 /** Runs until the process exits. Does nothing if the share has a disk of its own. */
 export async function keepReserve(cluster: LocalCluster, share: string, report: ReportEvent): Promise<void> {
-  if (deviceOf(share) !== deviceOf(cluster.stateDir)) return;
+  const device = deviceOf(share);
+  if (device !== deviceOf(cluster.stateDir)) return;
   let lastFailure: string | null = null;
   /** `null` after a start or a failure, when a change may be half done. */
   let isBlocked: boolean | null = null;
+  let wasTotal = true;
+  let before = measure(cluster).free;
   for (;;) {
     try {
       const { free, reserve } = measure(cluster);
       const isHeld = existsSync(spaceFileOf(cluster.stateDir));
       const decision = decideOnReserve(free, reserve, { isHeld, isBlocked: isBlocked ?? isHeld });
-      if (decision !== 'none') {
+      const isFull: boolean = decision === 'release' || (decision === 'none' && isBlocked === true);
+      // A data folder can be added or removed while the disk is full.
+      const isTotal = !isFull || !hasOtherDisk(cluster, device);
+      if (isFull && !isTotal) await blockWriters(cluster, share, before.bytes - free.bytes >= mib || before.inodes - free.inodes >= 10);
+      if (decision !== 'none' || isTotal !== wasTotal) {
         const wasBlocked = areWritesBlocked(cluster);
-        await (decision === 'hold' ? hold(cluster, reserve) : release(cluster, reserve));
-        isBlocked = decision === 'release';
+        await (isFull ? release(cluster, reserve, isTotal) : hold(cluster, reserve));
+        isBlocked = isFull;
         if (isBlocked !== wasBlocked) report(createEvent(isBlocked ? 'disk.writes_blocked' : 'disk.writes_allowed', { path: share }));
       }
-      lastFailure = null;
+      [lastFailure, wasTotal, before] = [null, isTotal, free];
     } catch (error) {
       const reason = `cannot keep the disk's reserve: ${errorMessageOf(error)}`;
       if (reason !== lastFailure) report(createEvent('host.repair_failed', { reason }));
@@ -60,9 +67,9 @@ async function hold(cluster: LocalCluster, { bytes, inodes }: Space): Promise<vo
   await setWriteBlock(cluster, null);
 }
 
-async function release(cluster: LocalCluster, reserve: Space): Promise<void> {
+async function release(cluster: LocalCluster, reserve: Space, isTotal: boolean): Promise<void> {
   try {
-    await setWriteBlock(cluster, neededToUnblock(reserve).bytes);
+    await setWriteBlock(cluster, { reservedBytes: neededToUnblock(reserve).bytes, isTotal });
   } finally {
     await rm(spaceFileOf(cluster.stateDir), { force: true });
     await rm(folderOf(cluster.stateDir), { recursive: true, force: true });

@@ -95,6 +95,7 @@ test('a full disk and a quota are a lack of space, but a loss in an earlier move
   const reasons = {
     'not enough free space on the share': true,
     'Disk quota exceeded': true,
+    'OSError: [Errno 27] File too large': true,
     'OSError: cannot save the variables: No space left on device': true,
     "OSError: [Errno 122] Disk quota exceeded: '/shared/home/k.pickle'": true,
     'not restored (not enough free space on the share)': false,
