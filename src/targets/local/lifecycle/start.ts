@@ -93,7 +93,8 @@ export async function startCluster(
 
   if (!output.quiet && !output.json) output.err(`regent: cluster ${name}\n`);
   const wanted = await prepareImage(start, folders);
-  await moveShareIfDue(wanted, start.phase, start.warn);
+  // systemd would end a long copy at its start timeout, and begin it again for ever.
+  if (!isInitSystem) await moveShareIfDue(wanted, start.phase, start.warn);
   const readStallMs = beginMeasuringStalls(settings);
   const cluster = await provision(start, wanted);
   await beforeDaemon?.(cluster);

@@ -2,7 +2,7 @@
  * The stored steps by which a share moves from GlusterFS, the default up to release 0.8.0, to a folder. The bricks are the share until the
  * description names the folder, and that happens only after the copy is durable and compared. No step deletes a brick.
  */
-import { existsSync, globSync, renameSync, statSync } from 'node:fs';
+import { existsSync, globSync, readdirSync, renameSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { MachineError } from '../../../domain/errors.ts';
 import { diskMib } from '../../../provision/needs/cluster-host.ts';
@@ -13,14 +13,20 @@ import { volumeMib } from './gluster/export.ts';
 
 export const needsShareMigration = (cluster: LocalCluster): boolean => isFormerDefault(cluster);
 
+const incomingName = 'share.incoming';
+
 /** Where the copy is made. No container ever sees this folder, so it can be deleted until the switch. */
-export const incomingFolder = (stateDir: string): string => join(ownStorage(stateDir).path, 'share.incoming');
+export const incomingFolder = (stateDir: string): string => join(ownStorage(stateDir).path, incomingName);
 
 /** Changes nothing. @throws {MachineError} if the copy would not fit, or its place is taken */
 export async function requireRoomToMigrate(cluster: LocalCluster): Promise<void> {
   const storage = ownStorage(cluster.stateDir);
-  if (existsSync(sharePath(storage)))
-    throw new MachineError(`cannot move the share to "${sharePath(storage)}", because that folder exists`, { next: 'Move it away.' });
+  // `down --purge` deletes all of this folder.
+  const other = (existsSync(storage.path) ? readdirSync(storage.path) : []).find((name) => name !== 'lost+found' && name !== incomingName);
+  if (other !== undefined)
+    throw new MachineError(`cannot move the share to "${storage.path}", because that folder contains "${other}"`, {
+      next: 'Move its content away, or mount an empty disk there.',
+    });
   const disk = existingParent(storage.path);
   // The cluster must still be able to start afterwards.
   const spareMib = statSync(disk).dev === statSync(cluster.stateDir).dev ? diskMib : 0;
@@ -29,7 +35,7 @@ export async function requireRoomToMigrate(cluster: LocalCluster): Promise<void>
   if (missingMib <= 0) return;
   throw new MachineError(
     `cannot move the share to a folder: its ${filesMib} MiB of files need ${missingMib} MiB more free space on the disk of "${disk}"`,
-    { next: `Free that space, or mount another disk at "${storage.path}".` },
+    { next: `Free that space, or mount an empty disk at "${storage.path}".` },
   );
 }
 

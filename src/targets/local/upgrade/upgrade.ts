@@ -62,9 +62,7 @@ async function planLocal(name: string, wait: KernelWaitRequest, output: Output):
     { id: commandVersion(), formats, etcdMinor: etcdMinorOf(installationRoot) },
     Object.keys(config).filter((key) => !settingSpecs.some(({ flag }) => flag === key)),
   );
-  // Regent cannot restart a user's own Mesos agents, so there the share moves at the next `up`.
-  const movesShare = needsShareMigration(cluster) && cluster.mesos !== 'external';
-  const plan = strategy === 'restart' || movesShare ? planRestart : planRolling;
+  const plan = strategy === 'restart' || needsShareMigration(cluster) ? planRestart : planRolling;
   return withAdvice(await plan(cluster, running.id, wait, output));
 }
 
