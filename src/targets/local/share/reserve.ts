@@ -37,7 +37,7 @@ export async function keepReserve(cluster: LocalCluster, share: string, report: 
       const decision = decideOnReserve(free, reserve, { isHeld, isBlocked: isBlocked ?? isHeld });
       const isFull: boolean = decision === 'release' || (decision === 'none' && isBlocked === true);
       // A data folder can be added or removed while the disk is full.
-      const isTotal = !isFull || !hasOtherDisk(cluster, device);
+      const isTotal: boolean = !isFull || !hasOtherDisk(cluster, device);
       if (isFull && !isTotal) await blockWriters(cluster, share, before.bytes - free.bytes >= mib || before.inodes - free.inodes >= 10);
       if (decision !== 'none' || isTotal !== wasTotal) {
         const wasBlocked = areWritesBlocked(cluster);
