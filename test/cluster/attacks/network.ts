@@ -253,7 +253,7 @@ ip -n ${netns} route add ${pool} via 198.18.77.1`);
         assert.deepEqual(answered(await asRoot(attack)), []);
         const reached = answered(await withoutPacketRules(attack));
         assert.ok(
-          reached.some((target) => target.endsWith(':5050')) && reached.some((target) => target.endsWith(':24007')),
+          reached.some((target) => target.endsWith(':5050')) && reached.some((target) => target.endsWith(`:${guardedPort()}`)),
           reached.join(),
         );
         await until('the rules are restored', async () => answered(await asRoot(attack)).length === 0, 40_000, 500);
