@@ -141,7 +141,7 @@ describe('with firewalld', () => {
   test('after a reload, the agents are admitted again and verify passes', async () => {
     await host.sh(`firewall-cmd --reload; ${usersRules}`);
     // In this order, because the bridge gets its zone before that zone gets the rules for the host's ports.
-    await until('agents reach each other', () => agentReaches(String(readDescription().agents[1]?.address), 24007), 120_000, 200);
+    await until('agents reach each other', () => agentReaches(String(readDescription().agents[1]?.address), 5051), 120_000, 200);
     await until('agents reach the host', () => agentReaches(readDescription().hostAddress, 5050), 120_000, 200);
     await regent('verify');
   });
