@@ -72,27 +72,11 @@ test('all problems of a host are reported at once, each with its fix, and nothin
   assert.deepEqual(Object.values(clusterPaths(name)).filter(existsSync), []);
 });
 
-test('an etcd that lets a restricted user watch every key gets a warning, with the steps of each mode', async () => {
-  const cache = join(folder, 'cache');
-  const env = { ...process.env, REGENT_CACHE: cache };
+test("the etcd of the user's own image is reported as not checked, with the release that it needs", async () => {
   const run = { 'infra-etcd': `http://${address}`, 'key-file': join(folder, 'absent'), image: 'regent-node:0123456789ab' };
-  const etcdLine = async (config: object): Promise<string> =>
-    /^\w+ etcd: .*/m.exec(await doctor({ nodes: 99, ...config }, 1, env))?.[0] ?? '';
-  const build = (release: string): void =>
-    writeFileSync(join(cache, 'bin/etcd'), `#!/bin/sh\necho etcd Version: ${release}\n`, { mode: 0o755 });
-  for (const entry of ['bin', 'image']) mkdirSync(join(cache, entry), { recursive: true });
-  assert.equal(await etcdLine({}), '');
-  build('3.5.32');
-  assert.match(await etcdLine({}), /^warning etcd: etcd 3\.5\.32 .* -> .*image --compile-etcd.*regent up/);
-  assert.match(await etcdLine(run), /^skipped etcd: .*regent-node:0123456789ab/);
-  writeFileSync(join(cache, 'image/0123456789ab.tar'), '');
-  assert.match(await etcdLine(run), /^warning etcd: .* -> .*image --compile-etcd.*regent apply/);
-  for (const release of ['3.5.33', '3.5.100']) {
-    build(release);
-    assert.equal(await etcdLine({}), `ok etcd: ${release} -> `);
-  }
+  assert.doesNotMatch(await doctor({ nodes: 99, ...run }, 1), /image-etcd/);
   for (const config of [{ image: join(folder, 'own.tar') }, { ...run, image: 'own:1' }])
-    assert.match(await doctor(config, 1, env), /^skipped image-etcd: .*own.* -> .*3\.5\.33/m);
+    assert.match(await doctor(config, 1), /^skipped image-etcd: .*own.* -> .*3\.5\.37/m);
 });
 
 test('a backup schedule without a repository gets a warning', async () => {

@@ -1,4 +1,4 @@
-/** The etcd that Regent ships has the fixes that fencing needs, and opens the data of Debian 13's etcd, which earlier releases ran. */
+/** The etcd that Regent ships has the fixes that fencing and authorization need, and opens the data of Debian 13's etcd, which earlier releases ran. */
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
@@ -19,14 +19,14 @@ const run = (program: string, ...args: string[]): string => execFileSync(program
 function assertPatched(bin: string): void {
   for (const program of ['etcd', 'etcdctl', 'etcdutl']) {
     const version = run(join(bin, program), program === 'etcd' ? '--version' : 'version');
-    assert.ok(Number(/version: 3\.5\.(\d+)/i.exec(version)?.[1]) >= 28, version);
+    assert.ok(Number(/version: 3\.5\.(\d+)/i.exec(version)?.[1]) >= 37, version);
   }
 }
 
 async function withEtcd<T>(bin: string, data: string, use: (client: EtcdJsonClient, url: string) => Promise<T>): Promise<T> {
   const url = `http://127.0.0.1:${await freePort()}`;
   const urls = [`--listen-client-urls=${url}`, `--advertise-client-urls=${url}`, '--listen-peer-urls=http://127.0.0.1:0'];
-  const etcd = start(join(bin, 'etcd'), [`--data-dir=${data}`, ...urls]);
+  const etcd = start(join(bin, 'etcd'), [`--data-dir=${data}`, '--quota-backend-bytes=1000000', '--bcrypt-cost=4', ...urls]);
   const client = createEtcdJsonClient([url], 5_000);
   try {
     await until('etcd answers', () => client.list('/').catch(() => null));
@@ -42,11 +42,38 @@ describe('the shipped etcd', { skip: noNode }, () => {
   const folder = mkdtempSync(join(tmpdir(), 'regent-etcd-release-'));
   after(() => rmSync(folder, { recursive: true, force: true }));
 
-  test('is 3.5.28 or later in the containers and for the infra etcd', (t) => {
+  test('is 3.5.37 or later in the containers and for the infra etcd', (t) => {
     const root = new NodeRoot();
     t.after(() => root.remove());
     assertPatched(join(root.image, 'usr/bin'));
     assertPatched(shipped);
+  });
+
+  test('refuses the same deletions at its quota as below it', async () => {
+    await withEtcd(shipped, join(folder, 'quota'), async (client, url) => {
+      const etcdctl = (...args: string[]): string => run(join(shipped, 'etcdctl'), `--endpoints=${url}`, ...args);
+      await client.put('/lease', 'held');
+      for (const user of ['root', 'notebook', 'reader']) {
+        etcdctl('user', 'add', `${user}:secret`);
+        etcdctl('role', 'add', user);
+        etcdctl('user', 'grant-role', user, user);
+      }
+      etcdctl('role', 'grant-permission', 'notebook', '--prefix', 'readwrite', '/own/');
+      etcdctl('role', 'grant-permission', 'reader', '--prefix', 'read', '/');
+      etcdctl('auth', 'enable');
+      const assertRefusals = (): void => {
+        for (const user of ['notebook', 'reader'])
+          for (const range of [['--prefix', ''], ['/lease']])
+            assert.throws(() => etcdctl(`--user=${user}:secret`, 'del', ...range), /permission denied/);
+        assert.equal(etcdctl('--user=root:secret', 'get', '/lease', '--print-value-only'), 'held\n');
+      };
+      assertRefusals();
+      assert.throws(() => {
+        for (let k = 0; k < 100; k++) etcdctl('--user=notebook:secret', 'put', '/own/large', 'x'.repeat(100_000));
+      }, /database space exceeded/);
+      assertRefusals();
+      assert.equal(etcdctl('--user=notebook:secret', 'del', '/own/large'), '1\n');
+    });
   });
 
   test('replaces the programs that an earlier release left in the cache', async () => {
@@ -68,19 +95,21 @@ describe('the shipped etcd', { skip: noNode }, () => {
       assert.equal((await withEtcd(shipped, directory, (client) => client.get('/key')))?.value, 'value');
   });
 
-  test('shares a cluster and data directories with the compiled one, whose build reports progress', slow, async () => {
+  test("shares a cluster and data directories with Debian 13's etcd, and its compilation reports progress", slow, async () => {
     const compiled = join(folder, 'compiled');
     const lines: string[] = [];
     await compileEtcd(folder, compiled, (line) => lines.push(line));
     assertPatched(compiled);
     assert.ok(lines.filter((line) => /^compiling Go package \d+ of \d+$/.test(line)).length >= 5, lines.join('\n'));
 
+    run('tar', '-xf', nodeImage().basePath, '-C', folder, './usr/bin/etcd');
+    const older = join(folder, 'usr/bin');
     const address = async (): Promise<string> => `http://127.0.0.1:${await freePort()}`;
     const members = await Promise.all(['a', 'b'].map(async (name) => ({ name, peer: await address(), url: await address() })));
     const cluster = `--initial-cluster=${members.map(({ name, peer }) => `${name}=${peer}`).join(',')}`;
     const clients = members.map(({ url }) => createEtcdJsonClient([url], 5_000));
     // The second round upgrades one member and rolls back the other.
-    for (const [round, bins] of [[shipped, compiled] as const, [compiled, shipped] as const].entries()) {
+    for (const [round, bins] of [[older, compiled] as const, [compiled, older] as const].entries()) {
       const running = members.map(({ name, peer, url }, k) =>
         start(join(bins[k] ?? '', 'etcd'), [
           `--name=${name}`,

@@ -355,7 +355,11 @@ export function createEtcdJsonClient(
               if (line.trim() !== '' && !isStopped && streams.has(stream)) handleLine(line);
             });
             response.setEncoding('utf8').on('data', (chunk: string) => lines.take(chunk));
-            response.on('end', () => fail('the stream ended'));
+            response.on('end', () => {
+              // etcd's own builds put no line break after the error that ends a stream.
+              lines.take('\n');
+              fail('the stream ended');
+            });
             response.on('error', (error) => fail(error.message));
           },
         );

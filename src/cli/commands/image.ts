@@ -1,28 +1,21 @@
 import { statSync } from 'node:fs';
 import { MachineError } from '../../domain/errors.ts';
-import { cacheDirectory, defaultPackages, nodeImage, type NodeImage } from '../../provision/image/image.ts';
+import { defaultPackages, nodeImage, type NodeImage } from '../../provision/image/image.ts';
 import { provideImage } from '../../provision/image/provide.ts';
-import { isCommandInCopy, recordEtcdChoice } from '../../provision/versions/manifest.ts';
+import { isCommandInCopy } from '../../provision/versions/manifest.ts';
 import { runQuietly } from '../../util/phase.ts';
 import type { Options } from '../../config/options.ts';
 import { printResult, type Output } from '../../util/output.ts';
 import { daysSince } from '../../provision/image/age.ts';
-import { requireWritable } from '../../provision/needs/installer.ts';
 import { provideNeeds } from '../../provision/needs/needs.ts';
 import { replicated } from '../../domain/settings/topics/infrastructure.ts';
 import { checkHostFor, clusterPrograms, glusterPrograms } from '../../provision/needs/cluster-host.ts';
 
-type ImageOptions = Options & { readonly config?: string; readonly renew?: boolean; readonly compileEtcd?: boolean };
+type ImageOptions = Options & { readonly config?: string; readonly renew?: boolean };
 
 /** Builds the node image if it is missing, and prints its tag and path. */
 export async function image(options: ImageOptions, output: Output): Promise<number> {
-  const { config, renew = false, compileEtcd } = options;
-  if (compileEtcd !== undefined && isCommandInCopy())
-    throw new MachineError('this command cannot change etcd', {
-      next: 'Run `./regent image` with that option from a checkout or the installed package.',
-    });
-  if (compileEtcd !== undefined && !renew && config === undefined && process.getuid?.() !== 0)
-    return chooseWithoutBuild(compileEtcd, output);
+  const { config, renew = false } = options;
   checkHostFor('image', 'image');
   const packages =
     config === undefined ? defaultPackages : (await import('../../targets/servers/workstation/image.ts')).readImagePackages(config);
@@ -35,24 +28,12 @@ export async function image(options: ImageOptions, output: Output): Promise<numb
       },
       image: packages,
       renew,
-      compileEtcd,
     },
     output,
   );
-  // A choice that changes nothing is recorded too, because it allows replacing a cluster's compiled etcd.
-  if (compileEtcd !== undefined) recordEtcdChoice(cacheDirectory(), compileEtcd);
   const { tag, path, basePath } = config === undefined ? await provideDefaultImage() : await provideImage(undefined, packages, runQuietly);
   const made = statSync(basePath).mtime;
   printResult(output, { tag, path, made }, `${tag}, ${describeAge(made)}\n${path}`);
-  return 0;
-}
-
-/** A workstation without root cannot build, but its servers can. */
-function chooseWithoutBuild(isCompiled: boolean, output: Output): number {
-  requireWritable(cacheDirectory(), 'Run this command as the owner of that folder, or set REGENT_CACHE to a folder of yours.');
-  recordEtcdChoice(cacheDirectory(), isCompiled);
-  const text = `Chose ${isCompiled ? 'the compiled' : "Debian's"} etcd. Without root, nothing is built until \`./regent upgrade\`.`;
-  printResult(output, { tag: nodeImage().tag, path: null, made: null }, text);
   return 0;
 }
 

@@ -91,8 +91,6 @@ export function addMaintenanceCommands(program: Command, act: Act): void {
   common(program.command('image'))
     .description('show the node image and its build date')
     .option('--renew', "rebuild it with Debian's updates; `upgrade` then rolls it out")
-    .option('--compile-etcd', "compile the pinned etcd release, and use it instead of Debian's from now on; `upgrade` then rolls it out")
-    .option('--no-compile-etcd', "use Debian's etcd again")
     .option('--config <FILE>', "build the image with this cluster file's packages, for servers that cannot build it")
     .addHelpText('after', '\nExample:\n  ./regent image --renew && ./regent upgrade')
     .action(act(async () => (await import('../commands/image.ts')).image));

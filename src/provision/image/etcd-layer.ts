@@ -1,20 +1,19 @@
 /**
- * The etcd of the containers and of the infra etcd. Fencing needs 3.5.28 or later: earlier releases, including Debian 13's, can return a
- * stale linearizable read after a pause.
+ * The etcd of the containers and of the infra etcd. Releases before 3.5.37 let a restricted user bypass authorization, and those before
+ * 3.5.28, including Debian 13's, can return a stale linearizable read after a pause, which breaks fencing.
  *
  * A layer holds any patch release from `minimum-version` on, so two layers of one name may differ. Patch releases share their stored
  * format and peer protocol. The name must not depend on the release: a workstation and its hosts derive it separately, and a versioned
- * copy on a host links to it. The layer that `image --compile-etcd` chooses has a name of its own, and never holds Debian's etcd.
+ * copy on a host links to it.
  */
 import { existsSync } from 'node:fs';
-import { mkdir, rename, writeFile } from 'node:fs/promises';
+import { mkdir, rename } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 
 import { MachineError, errorMessageOf } from '../../domain/errors.ts';
-import { recordEtcdChoice, usesCompiledEtcd } from '../versions/manifest.ts';
-import { defaultPackages, imageSources, nodeImage } from './image.ts';
+import { imageSources } from './image.ts';
 import { runDownload, inTemporaryFolder, packLayer, run, timed } from './steps.ts';
-import { tryRead } from '../../util/files.ts';
+import { replaceFile, tryRead } from '../../util/files.ts';
 
 type Log = (line: string) => void;
 
@@ -29,52 +28,30 @@ class SignatureError extends MachineError {}
 
 /**
  * Builds `layer` if it is missing, and installs its programs in the cache's `bin/`.
- * @param renew also replace an existing layer with Debian's current patch release, unless the cache uses the compiled etcd
+ * @param renew also replace an existing layer with Debian's current patch release
  */
 export async function provideEtcd(cache: string, layer: string, log: Log, renew: boolean): Promise<void> {
-  if (existsSync(layer) && (!renew || usesCompiledEtcd(cache))) return installEtcd(cache, layer);
+  if (existsSync(layer) && !renew) return installEtcd(cache, layer);
   await buildEtcdLayer(cache, layer, log);
   await extractPrograms(cache, layer);
 }
 
 /**
- * Selects the compiled etcd or Debian's for this and all later builds. The choice is recorded last, so a failure changes nothing.
- * @throws {MachineError} if that etcd cannot be built
- */
-export async function chooseEtcd(cache: string, isCompiled: boolean, log: Log): Promise<void> {
-  const { etcdPath } = nodeImage(cache, defaultPackages, '', isCompiled);
-  if (!existsSync(etcdPath)) await buildEtcdLayer(cache, etcdPath, log, isCompiled);
-  await installEtcd(cache, etcdPath);
-  recordEtcdChoice(cache, isCompiled);
-}
-
-/**
  * Writes the image layer to `target`. Debian's binaries take seconds to fetch, but Debian keeps only one release. If that is unusable, an
  * existing layer stays, and a missing one is compiled from Go modules, which remain available.
- * @param isCompiled do not try Debian's binaries
  * @throws {MachineError} if Debian's signature is invalid, or both sources fail
  */
-export async function buildEtcdLayer(
-  cache: string,
-  target: string,
-  log: Log,
-  isCompiled: boolean = usesCompiledEtcd(cache),
-): Promise<void> {
+export async function buildEtcdLayer(cache: string, target: string, log: Log): Promise<void> {
   await inTemporaryFolder(cache, async (folder) => {
     const layer = join(folder, 'layer');
     const bin = join(layer, 'usr/bin');
     await mkdir(bin, { recursive: true });
-    if (isCompiled) {
-      log('compiling etcd, which takes a few minutes and needs a Go module proxy (GOPROXY)');
+    if (existsSync(target)) await run('tar', ['--extract', '--file', target, '--directory', layer]);
+    const problem = await takeFromDebian(folder, bin, log);
+    if (problem !== null) {
+      if (existsSync(target)) return log(`${problem}; keeping the current etcd`);
+      log(`${problem}; compiling etcd instead, which takes a few minutes and needs a Go module proxy (GOPROXY)`);
       await compileEtcd(folder, bin, log);
-    } else {
-      if (existsSync(target)) await run('tar', ['--extract', '--file', target, '--directory', layer]);
-      const problem = await takeFromDebian(folder, bin, log);
-      if (problem !== null) {
-        if (existsSync(target)) return log(`${problem}; keeping the current etcd`);
-        log(`${problem}; compiling etcd instead, which takes a few minutes and needs a Go module proxy (GOPROXY)`);
-        await compileEtcd(folder, bin, log);
-      }
     }
     await packLayer(layer, join(folder, 'etcd.tar'));
     await rename(join(folder, 'etcd.tar'), target);
@@ -143,5 +120,5 @@ async function extractPrograms(cache: string, layer: string): Promise<void> {
     await mkdir(bin, { recursive: true });
     for (const program of programs) await rename(join(folder, 'usr/bin', program), join(bin, program));
   });
-  await writeFile(join(bin, 'etcd.stamp'), basename(layer));
+  replaceFile(join(bin, 'etcd.stamp'), basename(layer));
 }

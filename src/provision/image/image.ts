@@ -7,7 +7,6 @@ import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { basename, join, relative, resolve } from 'node:path';
 import type { Settings } from '../../domain/settings.ts';
 import { cacheDirectory } from '../cache.ts';
-import { usesCompiledEtcd } from '../versions/manifest.ts';
 import { archiveLayout } from './archive.ts';
 
 /** The build scripts, package lists and root file system of the node image. */
@@ -103,13 +102,11 @@ export const renewedFile = 'renewed';
 /**
  * Describes the image for this checkout and these packages, whether or not it is built.
  * @param renewed the time of a renewal of Debian's packages. Default: the one recorded in the cache.
- * @param isEtcdCompiled default: the cache's choice
  */
 export function nodeImage(
   cache: string = cacheDirectory(),
   packages: NotebookPackages = defaultPackages,
   renewed: string = renewedAt(cache),
-  isEtcdCompiled: boolean = usesCompiledEtcd(cache),
 ): NodeImage {
   const base = createHash('sha256').update(renewed);
   const inputs = [...baseInputs.map((file) => join(imageSources, file)), ...baseLocks(packages.kind)];
@@ -118,7 +115,6 @@ export function nodeImage(
 
   const etcd = createHash('sha256');
   for (const file of etcdPins) etcd.update(readFileSync(join(imageSources, file)));
-  if (isEtcdCompiled) etcd.update('compiled');
   const etcdHash = shortDigest(etcd);
 
   const image = createHash('sha256').update(`${baseHash} ${etcdHash} ${archiveLayout}`).update(JSON.stringify(imageConfig));

@@ -3,10 +3,9 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { MachineError } from '../../domain/errors.ts';
 import { installationRoot, pageBuildProblem } from '../../util/installation.ts';
-import { chooseEtcd, isEtcdInstalled } from '../image/etcd-layer.ts';
+import { isEtcdInstalled } from '../image/etcd-layer.ts';
 import { cacheDirectory, nodeImage, type NotebookPackages } from '../image/image.ts';
 import { settleAll } from '../image/steps.ts';
-import { usesCompiledEtcd } from '../versions/manifest.ts';
 import { createPython, installPackages, missingBuildTools, missingPackages, requireInstallable } from './debian.ts';
 import { Installer, requireWritable, type Log } from './installer.ts';
 import type { Needs } from './needs.ts';
@@ -21,8 +20,6 @@ interface Missing {
   readonly scripts: boolean;
   readonly page: boolean;
   readonly image: NotebookPackages | undefined;
-  /** The new choice of etcd, if it changes. */
-  readonly compileEtcd: boolean | undefined;
 }
 
 /**
@@ -50,10 +47,9 @@ export async function installNeeds(needs: Needs, log: Log): Promise<void> {
   await Installer.run(cache, log, (installer) => installMissing(installer, findMissing(needs, cache), renewed));
 }
 
-function findMissing({ programs = {}, page = false, python = false, image, renew = false, compileEtcd }: Needs, cache: string): Missing {
+function findMissing({ programs = {}, page = false, python = false, image, renew = false }: Needs, cache: string): Missing {
   const wanted = image && nodeImage(cache, image);
-  const changesEtcd = compileEtcd !== undefined && compileEtcd !== usesCompiledEtcd(cache);
-  const builds = wanted !== undefined && (renew || changesEtcd || !wanted.exists || !isEtcdInstalled(cache, wanted.etcdPath));
+  const builds = wanted !== undefined && (renew || !wanted.exists || !isEtcdInstalled(cache, wanted.etcdPath));
   const buildTools = builds || 'mmdebstrap' in programs ? missingBuildTools() : [];
   return {
     buildTools,
@@ -62,7 +58,6 @@ function findMissing({ programs = {}, page = false, python = false, image, renew
     scripts: (page || python || wanted !== undefined) && !hasReportScripts(),
     page: page && !hasPage(),
     image: builds ? image : undefined,
-    compileEtcd: changesEtcd ? compileEtcd : undefined,
   };
 }
 
@@ -75,7 +70,6 @@ async function installMissing(installer: Installer, missing: Missing, renewed: s
   async function installSystem(): Promise<void> {
     await installPackages(installer, missing.buildTools);
     if (missing.python) await installer.step('Python with pip', () => createPython(installer));
-    if (missing.compileEtcd !== undefined) await chooseEtcd(cache, missing.compileEtcd, log);
     // Invalid requirements must fail before minutes are spent on the layers, and a renewal would download etcd twice.
     const startsEarly = image?.requirements === '' && renewed === undefined;
     await settleAll([installPackages(installer, missing.packages), ...(startsEarly ? [buildLowerLayers(cache, log, image)] : [])]);

@@ -16,8 +16,6 @@ export interface Needs {
   readonly image?: NotebookPackages | undefined;
   /** Builds `image` again, with Debian's updates. */
   readonly renew?: boolean;
-  /** Whether `image` and all later ones have the compiled etcd instead of Debian's. Default: the last choice. */
-  readonly compileEtcd?: boolean | undefined;
 }
 
 /** Only root can install restic. For another user, the operation reports that it is missing. */

@@ -23,15 +23,10 @@ export const nodeOf = (copy: string): string => join(copy, 'node_modules/.bin/no
 export const etcdOf = (copy: string): string => join(copy, '.cache/bin/etcd');
 export const launcherOf = (copy: string): string => join(copy, 'regent');
 
-/** Ends the id of a version with a compiled etcd, so that `upgrade` and `deploy` roll that etcd out like any new version. */
-const compiledEtcdSuffix = '-compiled-etcd';
-
-export const hasCompiledEtcd = (id: string): boolean => id.endsWith(compiledEtcdSuffix);
-
 /** Returns an installation's id, `VERSION-HASH`. It is the same for an installation and its copy. */
-export function idOf(root: string, isEtcdCompiled = false): string {
+export function idOf(root: string): string {
   const { version } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as { readonly version: string };
-  return `${version}-${hashOf(root, sourceFiles(root))}${isEtcdCompiled ? compiledEtcdSuffix : ''}`;
+  return `${version}-${hashOf(root, sourceFiles(root))}`;
 }
 
 /** Copies Regent, Node and etcd to `target`. Uses no hard links, because they would share later edits with the installation. */

@@ -52,7 +52,7 @@ export function externalTarget(selection: ExternalSelection, config: unknown, cl
     logs: async (request, output) => (await import('./logs.ts')).printDaemonLog((await connect()).api, request, output),
     doctor: async (settings, options, output) => [
       ...(await (await import('./doctor.ts')).examineExternal(settings, options, output)),
-      ...(await (await import('./image-etcd.ts')).examineImageEtcd(settings)),
+      ...(await import('./image-etcd.ts')).examineImageEtcd(settings),
     ],
     upgrade: async (options, output, approve) =>
       runIfApproved(await (await import('./upgrade.ts')).planUpgrade(await connectToActive(), options, output), approve, output),

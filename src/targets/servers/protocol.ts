@@ -50,8 +50,6 @@ export interface Operations {
   readonly verify: { readonly input: null; readonly reply: Verification };
   /** The guarantees that the site's own Mesos agents do not give. */
   readonly agents: { readonly input: null; readonly reply: readonly Finding[] };
-  /** Whether the host's etcd has the known security fixes. */
-  readonly etcd: { readonly input: null; readonly reply: readonly Finding[] };
   readonly token: { readonly input: null; readonly reply: string };
   /** Replies once the host's daemon is active. The connection then leads to its API socket. */
   readonly api: { readonly input: null; readonly reply: null };

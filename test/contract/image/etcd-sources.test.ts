@@ -17,7 +17,7 @@ const go = `
 [ "$1" = build ] || exec seq -f package%g 120
 seq -f package%g 120 >&2
 while [ "$1" != -o ]; do shift; done
-for program in server etcdctl etcdutl; do printf '#!/bin/sh\\necho etcd Version: 3.5.36\\n' >"$2$program"; chmod +x "$2$program"; done`;
+for program in server etcdctl etcdutl; do printf '#!/bin/sh\\necho etcd Version: 3.5.37\\n' >"$2$program"; chmod +x "$2$program"; done`;
 
 function packagesWith(version: string, depends = 'libc6 (>= 2.34)'): DebianPackage[] {
   const program = `echo etcd Version: ${version.split('-')[0]}`;
@@ -46,10 +46,6 @@ describe('the source of etcd', { skip: process.getuid?.() !== 0 && 'mmdebstrap n
     return callOnHost(hostWith(archive, host), 'build.ts', call);
   }
 
-  function choose(cache: string, archive: DebianArchive, isCompiled: boolean, host: Partial<BuildHost> = {}) {
-    return callOnHost(hostWith(archive, host), 'etcd-layer.ts', `module.chooseEtcd(${JSON.stringify(cache)}, ${isCompiled}, console.log)`);
-  }
-
   function hostWith({ proxy }: DebianArchive, { setup = '', env }: Partial<BuildHost>): BuildHost {
     return {
       setup: `mount --bind '${home}/debian.gpg' /usr/share/keyrings/debian-archive-keyring.gpg\n${setup}`,
@@ -75,9 +71,9 @@ describe('the source of etcd', { skip: process.getuid?.() !== 0 && 'mmdebstrap n
   test('a rebuild is accepted, and each renewal takes a later patch release but no other', async () => {
     const cache = newCache();
     for (const [offered, renewed, held, message] of [
-      ['3.5.30-2+b1', undefined, '3.5.30', /using etcd 3\.5\.30-2\+b1/],
+      ['3.5.37-1+b1', undefined, '3.5.37', /using etcd 3\.5\.37-1\+b1/],
       ['3.5.100-1', 'first', '3.5.100', /using etcd 3\.5\.100-1/],
-      ['3.5.31-1', 'second', '3.5.100', /3\.5\.31-1 is older than 3\.5\.100\); keeping the current etcd/],
+      ['3.5.38-1', 'second', '3.5.100', /3\.5\.38-1 is older than 3\.5\.100\); keeping the current etcd/],
     ] as const) {
       using archive = await serveArchive(debian, packagesWith(offered));
       const { ok, output } = await build(cache, archive, {}, renewed);
@@ -87,44 +83,34 @@ describe('the source of etcd', { skip: process.getuid?.() !== 0 && 'mmdebstrap n
     }
   });
 
-  test("the compiled etcd replaces Debian's once it is built, and stays through renewals until it is deselected", async () => {
-    using archive = await serveArchive(debian, packagesWith('3.5.30-2'));
+  test("a renewal keeps the compiled etcd while Debian's is too old, and takes Debian's once it has the fixes", async () => {
     const cache = newCache();
     const withoutModules = { env: { GOPROXY: 'off' } };
-    assertHolds(cache, '3.5.30', (await build(cache, archive)).output);
-    const { tag } = nodeImage(cache);
-    const failed = await choose(cache, archive, true, withoutModules);
-    assert.deepEqual([failed.ok, nodeImage(cache).tag], [false, tag]);
-    assertHolds(cache, '3.5.30', failed.output);
-
-    assertHolds(cache, '3.5.36', (await choose(cache, archive, true)).output);
-    assert.notEqual(nodeImage(cache).tag, tag);
-    assertHolds(cache, '3.5.36', (await build(cache, archive, withoutModules, 'renewed')).output);
-    // As after a version with another pin.
-    rmSync(nodeImage(cache).etcdPath);
-    assert.equal((await build(cache, archive, withoutModules)).ok, false);
-    assertHolds(cache, '3.5.36', (await build(cache, archive)).output);
-
-    assertHolds(cache, '3.5.30', (await choose(cache, archive, false)).output);
-    assert.equal(nodeImage(cache).tag, tag);
+    using outdated = await serveArchive(debian, packagesWith('3.5.30-2'));
+    assertHolds(cache, '3.5.37', (await build(cache, outdated)).output);
+    const { ok, output } = await build(cache, outdated, withoutModules, 'first');
+    assert.ok(ok, output);
+    assertHolds(cache, '3.5.37', output);
+    using current = await serveArchive(debian, packagesWith('3.5.38-1'));
+    assertHolds(cache, '3.5.38', (await build(cache, current, withoutModules, 'second')).output);
   });
 
   test("a later patch release is accepted with apt's proxy, a noexec cache, umask 077 and an mmdebstrap that does not know Debian 14", async () => {
-    using archive = await serveArchive(debian, packagesWith('3.5.31-1', 'libc6 (>= 2.36)'));
+    using archive = await serveArchive(debian, packagesWith('3.5.38-1', 'libc6 (>= 2.36)'));
     const cache = newCache();
     const hideSuites = 'for list in /usr/share/distro-info /usr/share/debootstrap; do [ ! -d $list ] || mount -t tmpfs none $list; done';
     const { output } = await build(cache, archive, {
       setup: `umask 077; ${restrictMount(cache)}; ${hideSuites}`,
       env: { http_proxy: undefined, ...aptConfig(cache, `Acquire::http { Proxy "${archive.proxy}"; };`) },
     });
-    assertHolds(cache, '3.5.31', output);
+    assertHolds(cache, '3.5.38', output);
   });
 
   for (const [options, version, depends, reason] of [
-    [{}, '3.5.30-1', undefined, 'is older than 3.5.30-2'],
+    [{}, '3.5.36-9', undefined, 'is older than 3.5.37'],
     [slow, '3.6.0-1', undefined, 'is not a release of etcd 3.5'],
-    [{}, '3.5.31-1', 'libc6 (>= 2.38)', 'needs glibc 2.38'],
-    [slow, '3.5.31-1', 'libc6 (>= 2.34), libsystemd0', 'needs libsystemd0'],
+    [{}, '3.5.38-1', 'libc6 (>= 2.38)', 'needs glibc 2.38'],
+    [slow, '3.5.38-1', 'libc6 (>= 2.34), libsystemd0', 'needs libsystemd0'],
   ] as const)
     test(`a package that ${reason} leads to a compilation, which reports why, its needs and its progress`, options, async () => {
       using archive = await serveArchive(debian, packagesWith(version, depends));
@@ -132,11 +118,11 @@ describe('the source of etcd', { skip: process.getuid?.() !== 0 && 'mmdebstrap n
       const { output } = await build(cache, archive);
       assert.ok(output.includes(`(etcd-server ${version} ${reason}`), output);
       assert.match(output, /needs a Go module proxy \(GOPROXY\)[^]*package 50 of 120\n.*package 100 of 120\n/);
-      assertHolds(cache, '3.5.36', output);
+      assertHolds(cache, '3.5.37', output);
     });
 
   test('a package that differs from the signed index is reported and not used, and a compilation without modules names GOPROXY', async () => {
-    using archive = await serveArchive(debian, packagesWith('3.5.31-1'));
+    using archive = await serveArchive(debian, packagesWith('3.5.38-1'));
     const path = '/debian/pool/etcd-server.deb';
     archive.files.set(path, Buffer.from(archive.files.get(path)?.toString('latin1').replace('echo', 'exit') ?? '', 'latin1'));
     const cache = newCache();
@@ -153,14 +139,14 @@ describe('the source of etcd', { skip: process.getuid?.() !== 0 && 'mmdebstrap n
   }
 
   test('an index that does not match its signature stops the build', async () => {
-    using archive = await serveArchive(debian, packagesWith('3.5.31-1'));
+    using archive = await serveArchive(debian, packagesWith('3.5.38-1'));
     archive.files.set('/debian/dists/forky/Release.gpg', debian.sign('another index'));
     await assertRefused(newCache(), archive);
   });
 
   test("an index signed with another key stops the build, even if the host's apt trusts that key", async () => {
     const vendor = createSigningKey();
-    using archive = await serveArchive(vendor, packagesWith('3.5.31-1'));
+    using archive = await serveArchive(vendor, packagesWith('3.5.38-1'));
     const cache = newCache();
     writeFileSync(join(cache, 'vendor.gpg'), vendor.keyring);
     await assertRefused(cache, archive, aptConfig(cache, `Dir::Etc::TrustedParts "${cache}";`));

@@ -17,9 +17,7 @@ import { error, failure, ok, runChecks, warning, type Checks, type Finding, type
 import { addressChecks, sharedChecks } from '../../../provision/checks/settings.ts';
 import { hostCgroupVersion } from '../../../provision/apache-mesos.ts';
 import { examineAgents } from '../../../provision/checks/agents.ts';
-import { builtEtcd, examineEtcd, ownImageEtcd } from '../../../provision/checks/etcd-release.ts';
-import { etcdOf } from '../../../provision/versions/contents.ts';
-import { versions } from '../versions/store.ts';
+import { ownImageEtcd } from '../../../provision/checks/etcd-release.ts';
 import { runTrial } from './trial.ts';
 import type { Options } from '../../../config/options.ts';
 import { labUrl } from '../../../daemon/lab-url.ts';
@@ -40,7 +38,7 @@ export async function examineLocalCluster(given: Settings, options: Options, out
     hasExecutorWrapper: true,
     detectsContainerizer: true,
   });
-  const etcd = [...(await examineClusterEtcd(given.name)), ...(settings.image === undefined ? [] : [ownImageEtcd(settings.image)])];
+  const etcd = settings.image === undefined ? [] : [ownImageEtcd(settings.image)];
   const findings = [...(await runChecks(checks)), ...agents, ...etcd];
   if (options['trial'] === true && isStarted(given.name)) {
     const refusal = error('no trial beside a running local cluster', 'Run `./regent verify`, which checks the running containers.');
@@ -48,12 +46,6 @@ export async function examineLocalCluster(given: Settings, options: Options, out
   }
   if (options['trial'] === false || isStarted(given.name)) return findings;
   return [...findings, ...(await runTrial(settings, findings))];
-}
-
-/** A running cluster has its own copy of etcd, which a build does not change. */
-async function examineClusterEtcd(name: string): Promise<readonly Finding[]> {
-  if (!isStarted(name)) return examineEtcd(builtEtcd(), '`./regent up`');
-  return isRoot ? examineEtcd(etcdOf(versions.link(name)), '`./regent upgrade`') : [{ id: 'etcd', ...needsRoot }];
 }
 
 function localClusterChecks(given: Settings, options: Options, output: Output): { readonly settings: Settings; readonly checks: Checks } {

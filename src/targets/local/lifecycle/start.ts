@@ -8,7 +8,6 @@ import type { Settings } from '../../../domain/settings.ts';
 import type { DataFolder } from '../../../provision/data-folders/folder.ts';
 import { provideNeeds } from '../../../provision/needs/needs.ts';
 import type { Runtime } from '../../../provision/program.ts';
-import { checkEtcdChoice } from '../../../provision/versions/manifest.ts';
 import { phasesOf, Progress, type Output } from '../../../util/output.ts';
 import type { Phase } from '../../../util/phase.ts';
 import { keyPath, recordSize, writeConfig } from '../access/cluster-files.ts';
@@ -27,7 +26,6 @@ import { storageToStart } from '../share/choose-folder.ts';
 import { describeLeftBricks } from '../share/migration.ts';
 import { storageProblems } from '../share/storage-health.ts';
 import { restartMarker } from '../upgrade/record.ts';
-import { versions } from '../versions/store.ts';
 import { awaitHealthy } from './await-healthy.ts';
 import { alignBootService } from './boot-service.ts';
 import { checkGivenSettings, checkMetricsPorts } from './check-settings.ts';
@@ -114,7 +112,6 @@ export async function startCluster(
 
 /** Installs what the cluster needs, and checks the host and its folders. */
 async function prepareHost({ plan, options, output, warn }: Start): Promise<HostFolders> {
-  checkEtcdChoice(versions.current(plan.settings.name)?.id, warn);
   const storage = await storageToStart(plan.settings, options);
   await provideNeeds(needsToStart(plan), output);
   await checkMachine(plan.settings);

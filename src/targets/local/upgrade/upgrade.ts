@@ -9,7 +9,7 @@ import { clusterPids } from '../host/cgroups.ts';
 import { readDescription, requireKnownState, type LocalCluster } from '../description.ts';
 import { withLock } from '../../../util/lock.ts';
 import { chooseStrategy, etcdMinorOf } from '../../../provision/versions/compatibility.ts';
-import { commandVersion, checkEtcdChoice } from '../../../provision/versions/manifest.ts';
+import { commandVersion } from '../../../provision/versions/manifest.ts';
 import { needsShareMigration } from '../share/migration.ts';
 import { versions } from '../versions/store.ts';
 import { readConfig } from '../access/cluster-files.ts';
@@ -53,7 +53,6 @@ async function planLocal(name: string, wait: KernelWaitRequest, output: Output):
     });
   requireNoRestart(name);
   const running = cluster.isVersioned === true ? versions.current(name) : null;
-  checkEtcdChoice(running?.id, (warning) => output.err(`regent: ${warning}\n`));
   const withAdvice = (plan: UpgradePlan): UpgradePlan =>
     plan.strategy === 'none' ? plan : { ...plan, notes: [...plan.notes, ...egressModeAdvice(cluster)] };
   if (running === null) return withAdvice(await planRestart(cluster, null, wait, output));

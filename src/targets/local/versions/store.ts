@@ -14,7 +14,7 @@ import { formats } from '../../../domain/formats.ts';
 import { command } from '../../../util/process.ts';
 import { stateRoot } from '../description.ts';
 import { withLock } from '../../../util/lock.ts';
-import { addPage, copyInstallation, hasCompiledEtcd, idOf, type Installation } from '../../../provision/versions/contents.ts';
+import { addPage, copyInstallation, idOf, type Installation } from '../../../provision/versions/contents.ts';
 import { manifestFile, readManifest, type Manifest } from '../../../provision/versions/manifest.ts';
 
 const syncedFile = '.cache/synced';
@@ -99,7 +99,7 @@ export class VersionStore {
     this.#remove('.partial');
     try {
       copyInstallation(installation, partial);
-      if (idOf(partial, hasCompiledEtcd(id)) !== id) throw new Error('its files changed during this command');
+      if (idOf(partial) !== id) throw new Error('its files changed during this command');
       writeFileSync(join(partial, manifestFile), JSON.stringify({ id, formats, bootId: bootId() } satisfies Manifest));
     } catch (cause) {
       this.#remove('.partial');

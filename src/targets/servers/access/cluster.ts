@@ -39,7 +39,7 @@ export async function statusIfActive({ api, servers }: Connection): Promise<Clus
 }
 
 /** Runs an operation without the daemon, on the first control host that can read the infra etcd. */
-export async function askControlHost<K extends 'verify' | 'agents' | 'etcd' | 'token'>(
+export async function askControlHost<K extends 'verify' | 'agents' | 'token'>(
   { deployment, open }: Servers,
   operation: K,
 ): Promise<Reply<K>> {

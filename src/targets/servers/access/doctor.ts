@@ -11,7 +11,7 @@ import { askControlHost, deployedCluster } from './cluster.ts';
 import { probeFromHere } from './readiness.ts';
 import type { DeployedSelection } from './selection.ts';
 import type { Servers } from './servers.ts';
-import { builtEtcd, examineEtcd, ownImageEtcd } from '../../../provision/checks/etcd-release.ts';
+import { ownImageEtcd } from '../../../provision/checks/etcd-release.ts';
 import { checkSso } from '../../../provision/checks/sso.ts';
 import type { Settings } from '../../../domain/settings.ts';
 
@@ -34,8 +34,7 @@ export async function examineDeployment(
   });
   const running = await examineHosts(selection).catch(async (cause: unknown): Promise<readonly Finding[]> => {
     const isExplained = preflight[0]?.status === 'error' || (preflight[0]?.status === 'ok' && hasCode(cause, 'REGENT_NOT_UP'));
-    if (!isExplained) return [{ id: 'hosts', ...failure(cause) }];
-    return hasCode(cause, 'REGENT_NOT_UP') ? examineEtcd(builtEtcd(), '`./regent deploy FILE`') : [];
+    return isExplained ? [] : [{ id: 'hosts', ...failure(cause) }];
   });
   return [...preflight, ...share, ...running];
 }
@@ -61,10 +60,6 @@ function examineSiteAgents(servers: Servers): Promise<readonly Finding[]> {
   return askControlHost(servers, 'agents').catch((cause: unknown) => [{ id: 'agent-flags', ...failure(cause, skipped) }]);
 }
 
-function examineHostEtcd(servers: Servers): Promise<readonly Finding[]> {
-  return askControlHost(servers, 'etcd').catch((cause: unknown) => [{ id: 'etcd', ...failure(cause, skipped) }]);
-}
-
 async function examineHosts(selection: DeployedSelection): Promise<readonly Finding[]> {
   const { servers } = await deployedCluster(selection, false);
   const deployment = await servers.refresh();
@@ -81,7 +76,6 @@ async function examineHosts(selection: DeployedSelection): Promise<readonly Find
     ...addressProblems(survey).map((problem) => ({ id: 'floating-address', ...error(problem.message, problem.fix) })),
     { id: 'jupyter', ...(ready ? ok('ready') : error(`from this machine, ${message}`, 'Run `./regent status`.')) },
     ...agents,
-    ...(lostQuorums.length === 0 ? await examineHostEtcd(servers) : []),
     ...(deployment.image.tag.startsWith('regent-node:') ? [] : [ownImageEtcd(deployment.image.tag)]),
     ...(notice === null ? [] : [{ id: 'engines', ...warning(notice, 'Use a real Mesos and Calico in production.') }]),
   ];

@@ -1,6 +1,5 @@
 /** The server side of the host service. Each operation loads its own code. */
 import { once } from 'node:events';
-import { join } from 'node:path';
 import type { Duplex } from 'node:stream';
 import { setTimeout as delay } from 'node:timers/promises';
 import { encodeError, unsupportedByDaemon } from '../../../api/errors.ts';
@@ -29,11 +28,6 @@ const handlers: { readonly [K in Operation]: (placement: Placement, request: Req
   inventory: async (placement, { signal }) => (await import('./inventory.ts')).takeInventory(placement, signal),
   verify: async (placement) => (await import('./verify.ts')).verifyDeployment(placement),
   agents: async (placement) => (await import('./site-agents.ts')).examineSiteAgents(placement),
-  etcd: async ({ paths }) =>
-    (await import('../../../provision/checks/etcd-release.ts')).examineEtcd(
-      join(paths.etcdFolder, 'etcd'),
-      '`./regent upgrade --config FILE`',
-    ),
   token: async (placement) => (await import('./stored.ts')).storedToken(placement),
   logs: sendLogs,
   api: relayApi,

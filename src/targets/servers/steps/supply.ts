@@ -106,7 +106,7 @@ async function buildOnHost(builder: Server, packages: Target['packages']): Promi
     if (hasCode(cause, 'REGENT_HOST_LOST') || hasCode(cause, 'REGENT_USAGE')) throw cause;
     throw new MachineError(`cannot build the node image: ${errorMessageOf(cause)}`, {
       cause,
-      next: 'If the servers cannot reach Debian and PyPI, run `./regent image --config FILE` as root here, then deploy again.',
+      next: 'If the servers cannot reach its sources, run `./regent image --config FILE` as root here, then deploy again.',
     });
   }
 }

@@ -10,16 +10,7 @@ import type { Archive, Artifact } from '../server.ts';
 import { MachineError } from '../../../domain/errors.ts';
 import { formats } from '../../../domain/formats.ts';
 import { installationRoot } from '../../../util/installation.ts';
-import {
-  filesUnder,
-  hasCompiledEtcd,
-  idOf,
-  moduleFiles,
-  modulesIdOf,
-  nodeFiles,
-  ownFiles,
-  pageFiles,
-} from '../../../provision/versions/contents.ts';
+import { filesUnder, idOf, moduleFiles, modulesIdOf, nodeFiles, ownFiles, pageFiles } from '../../../provision/versions/contents.ts';
 import { commandVersion } from '../../../provision/versions/manifest.ts';
 import type { Manifest } from '../../../provision/versions/manifest.ts';
 import { cacheDirectory, nodeImage } from '../../../provision/image/image.ts';
@@ -73,8 +64,7 @@ export function programArtifacts(): readonly Artifact[] {
   const packSources = (): Archive => {
     const { stream, finished } = pack(root, [...ownFiles(root), ...pageFiles(root)]);
     const requireUnchanged = (): void => {
-      if (idOf(root, hasCompiledEtcd(id)) !== id)
-        throw new MachineError(`the files in ${root} changed during this command`, { next: 'Repeat the command.' });
+      if (idOf(root) !== id) throw new MachineError(`the files in ${root} changed during this command`, { next: 'Repeat the command.' });
     };
     return { stream, finished: finished.then(requireUnchanged) };
   };

@@ -22,7 +22,7 @@ import { formats } from '../../../domain/formats.ts';
 import { isUrl } from '../../../domain/settings/topics/servers.ts';
 import { installationRoot } from '../../../util/installation.ts';
 import { chooseStrategy, etcdMinorOf } from '../../../provision/versions/compatibility.ts';
-import { commandVersion, checkEtcdChoice, usesCompiledEtcd } from '../../../provision/versions/manifest.ts';
+import { commandVersion } from '../../../provision/versions/manifest.ts';
 import { cacheDirectory, nodeImage, packagesOf } from '../../../provision/image/image.ts';
 import { readRequirements } from '../../../provision/image/requirements-file.ts';
 import { refuseUnsupported, warnOfUnsupported } from '../../../provision/image/unsupported.ts';
@@ -69,7 +69,6 @@ export async function resolveTarget(request: TargetRequest): Promise<Target> {
     etcdMinor: etcdMinorOf(installationRoot),
   };
   requireCompatible(request, release);
-  checkEtcdChoice(record?.deployment.version, request.warn);
   const previous = record?.deployment ?? request.restored?.original;
   const applied = record === null ? { ...request.restored?.applied } : stillApplied(record, file.values);
   const egressMode = egressModeFor(file.settings, previous);
@@ -197,7 +196,7 @@ async function chooseImage(request: TargetRequest, requirements: string): Promis
   if (file.settings.image !== undefined) return ownImage(request, file.settings.image);
   const packages = packagesOf(file.settings, requirements, fromBase64(request.secrets['file/requirements'] ?? ''));
   // Without a cache, the tag depends neither on resolved versions nor on a renewal.
-  const imageInputs = nodeImage('/nonexistent', packages, '', usesCompiledEtcd()).tag;
+  const imageInputs = nodeImage('/nonexistent', packages, '').tag;
   const local = nodeImage(cacheDirectory(), packages);
   // Otherwise the build checks this.
   if (local.exists) await refuseUnsupported(cacheDirectory(), packages, local.addedLock);

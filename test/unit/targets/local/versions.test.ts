@@ -52,14 +52,6 @@ test('the id follows the sources, but not tests, caches or editor files', (conte
   assert.notEqual(idOf(root), id);
 });
 
-test('a compiled etcd gets a copy of its own, although the sources are the same', async (context) => {
-  const { root, store, write, add } = setUp(context);
-  const before = await add('a');
-  write('etcd', 'compiled');
-  const programs = [before, await add('a', idOf(root, true))].map((id) => readFileSync(join(store.path(id), '.cache/bin/etcd'), 'utf8'));
-  assert.deepEqual(programs, ['original', 'compiled']);
-});
-
 test('clusters that start together share one copy, which the last purge deletes', async (context) => {
   const { state, store, add, purge } = setUp(context);
   const [id] = await Promise.all([add('a'), store.collect('c'), add('b')]);

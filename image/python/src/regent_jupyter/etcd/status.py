@@ -1,6 +1,6 @@
 """
-`etcdctl endpoint status` and `endpoint health` for the notebook user. etcd 3.5.30 gives its status to root alone, and the other members
-accept certificates only, so the upkeep service runs these two commands on request. As a program, sends its arguments there.
+`etcdctl endpoint status` and `endpoint health` for the notebook user. The other members accept certificates only, so the upkeep service
+runs these two commands on request. As a program, sends its arguments there.
 """
 
 import argparse
