@@ -82,7 +82,7 @@ const job = s.object<DescribedJob>({
   runs: s.described(s.array(run), 'Oldest first'),
   throughMs: s.optional(s.integer('No time up to this one becomes due again')),
   rulesVersion: s.optional(s.described(s.oneOf(currentRules), 'Absent while the job follows the rules of 0.5.0')),
-  failsOnErrorOutput: s.optional(s.described(s.oneOf(true), 'Absent while the job only warns of an error that a cell shows')),
+  failsOnErrorOutput: s.optional(s.described(s.oneOf(true), 'Has no effect. Absent in a job that 0.6.0 or earlier stored')),
   isFailing: s.optional(s.boolean()),
   reportUrl: s.optional(s.string('Shows the newest successful report')),
   warnings: s.optional(s.described(warnings, 'Due times that the job passes over, or that an edit would change in a job of 0.5.0')),

@@ -33,7 +33,7 @@ export interface JobDefinition {
   readonly owner: string | null;
   /** Absent in a job that 0.5.0 stored, which keeps the rules of that release until it is edited. */
   readonly rulesVersion?: typeof currentRules;
-  /** Absent in a job that 0.6.0 stored, which only warns until it is edited. That release would reject a higher `rulesVersion`. */
+  /** Only containers of 0.7.0 and 0.8.0 read it, during an upgrade or after a rollback. Absent in a job that 0.6.0 stored. */
   readonly failsOnErrorOutput?: true;
 }
 

@@ -10,13 +10,15 @@ from nbformat import v4
 from regent_jupyter.jobs.parameters import JobError, describe, inject
 
 
-def notebook_of(source):
-    return v4.new_notebook(cells=[v4.new_code_cell(source, metadata={"tags": ["parameters"]})])
+def notebook_of(source, *later):
+    """Without a source, no cell has the tag."""
+    tagged = [] if source is None else [v4.new_code_cell(source, metadata={"tags": ["parameters"]})]
+    return v4.new_notebook(cells=tagged + [v4.new_code_cell(each) for each in later])
 
 
 def injected(source, **parameters):
-    notebook = notebook_of(source)
-    warnings, names = inject(notebook, parameters, "python"), {}
+    notebook = notebook_of(source, f"print({', '.join(parameters)})")
+    warnings, names = inject(notebook, parameters, "python", Path()), {}
     exec(notebook.cells[1].source, None, names)
     return names, warnings
 
@@ -113,7 +115,7 @@ def test_a_value_that_does_not_fit_the_annotation_is_refused(kind, text):
 def test_a_job_of_0_5_0_keeps_its_types_and_nothing_is_run_to_find_the_differences(tmp_path):
     notebook = notebook_of(f"a = 1\nb: bool | None = None\nc = 24 * 7\nd = ''\ne: str = 1\nf = open({str(tmp_path / 'ran')!r}, 'w')")
     given = {"a": "5", "b": "false", "c": "5", "d": "007", "e": "5", "f": "5"}
-    inject(notebook, given, "python", is_legacy=True)
+    inject(notebook, given, "python", tmp_path, is_legacy=True)
     assert notebook.cells[1].source == "# Parameters\na = 5\nb = 'false'\nc = '5'\nd = '007'\ne = 5\nf = '5'"
     described = describe(notebook, given)
     assert [difference.split('"')[1] for difference in described["differences"]] == ["b", "c", "e", "f"]
@@ -121,6 +123,70 @@ def test_a_job_of_0_5_0_keeps_its_types_and_nothing_is_run_to_find_the_differenc
     assert not (tmp_path / "ran").exists()
 
 
-def test_the_warning_about_a_mistyped_name_suggests_the_right_one():
-    _, [warning] = injected("host = ''\nport = 5432", prot="5433")
-    assert warning.endswith('does not assign "prot". Did you mean "port"?')
+@pytest.mark.parametrize("is_legacy", [False, True])
+@pytest.mark.parametrize(
+    ("cells", "why"),
+    [
+        (["regoin = 'all'", "print(regoin)"], 'does not read it. Did you mean "regoin"?'),
+        ([None, "import os", "region = 'all'", "print(region)"], "cell 2 replaces it"),
+        (["region = 'all'", "region: str = 'south'; print(region)"], "cell 2 replaces it"),
+        (["region = 'all'; query = f'in {region}'", "print(query)"], "only the cell with the tag"),
+        ([None, "%matplotlib inline\ndf = load(['region'])  # region\ndays, region = 7, 'all'\nprint(region)"], "cell 1 replaces it"),
+        ([None, "def show(): print(region)", "%%time\nregion = 'all'\nshow()"], "cell 2 replaces it"),
+        ([None, "if a: region = 1\nelse: region = 2\nprint(region)"], "cell 1 replaces it"),
+        ([None, "try: region = load()\nexcept OSError: region = 'all'\nprint(region)"], "cell 1 replaces it"),
+        ([None, "with open('a') as file:\n    region = file.read()\n    print(region)"], "cell 1 replaces it"),
+        ([None, "for region in regions: print(region)"], "cell 1 replaces it"),
+        ([None, "from settings import region; print(region)"], "cell 1 replaces it"),
+        ([None, "if __name__ == '__main__':\n    region = 'all'\n    print(region)"], "does not read it"),
+        ([None, "def show(region): print(region)\nshow('all'); [region for region in df.region]"], "does not read it"),
+        ([None, "def main():\n    region = 'all'\n    print(region)\nmain()"], "does not read it"),
+        ([None, "%run other.py", "!ls regions"], "does not read it"),
+    ],
+)
+def test_a_parameter_that_cannot_take_effect_is_refused(tmp_path, cells, why, is_legacy):
+    (tmp_path / "other.py").write_text("print(1)")
+    with pytest.raises(JobError, match='"region" would have no effect') as refusal:
+        inject(notebook_of(*cells), {"region": "north"}, "python", tmp_path, is_legacy)
+    assert why in str(refusal.value)
+
+
+@pytest.mark.parametrize("tagged", [None, "days = 7", "region = 'all'"])
+@pytest.mark.parametrize(
+    "source",
+    [
+        "print(f'{region}')",
+        "region = region.upper()",
+        "region += 's'",
+        "try: region\nexcept NameError: region = 'all'",
+        "if 'region' not in globals(): region = 'all'\nprint(region)",
+        "given = locals()\nregion = given.get('region', 'all')",
+        "if is_test: region = 'test'\nprint(region)",
+        "def show(): print(region)",
+        "def show(): print(region)\ndef main(): show()\nmain()\nregion = None",
+        "def show(region=region): print(region)",
+        "def main():\n    global region\n    region = region.upper()\nmain()",
+        "[region for region in region.split()]",
+        "df.query('name == @region')",
+        "!echo {region}",
+        "%%sql\nselect * from sales where name = :region",
+        "%%bash -s $region\nregion=$1",
+        "%%writefile a.py\nregion = 1\n",
+        "%run -i 'my script.py'",
+        "%run part.ipynb",
+        "exec(open('my script.py').read())",
+        "print(region",
+    ],
+)
+def test_a_parameter_that_the_notebook_may_read_is_accepted(tmp_path, tagged, source):
+    (tmp_path / "my script.py").write_text("print(region)")
+    (tmp_path / "part.ipynb").write_text(v4.writes(notebook_of("region")))
+    notebook = notebook_of(tagged, source)
+    inject(notebook, {"region": "north"}, "python", tmp_path)
+    assert notebook.cells[-2].source.endswith("region = 'north'")
+
+
+def test_a_function_of_an_earlier_cell_may_read_a_parameter(tmp_path):
+    notebook = notebook_of("region = 'all'; print(region)", "show()")
+    notebook.cells.insert(0, v4.new_code_cell("def show(): print(region)"))
+    assert inject(notebook, {"region": "north"}, "python", tmp_path) == []

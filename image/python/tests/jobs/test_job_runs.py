@@ -290,7 +290,7 @@ def test_the_reason_names_what_egress_blocked_even_after_a_long_error(run):
 
 def test_an_error_in_a_script_fails_the_run_unless_its_cell_expects_it(run, root):
     (root / "a/load.py").write_text("raise ValueError('no data')")
-    outcome = run("%run load.py", "%run load.py", "print('never')", tags={0: "raises-exception"}, failsOnErrorOutput=True)
+    outcome = run("%run load.py", "%run load.py", "print('never')", tags={0: "raises-exception"})
     assert (outcome["status"], outcome["reason"], outputs(root)[2]) == ("failed", "cell 2: ValueError: no data", [])
 
 
@@ -305,7 +305,7 @@ def test_an_error_in_a_script_fails_the_run_unless_its_cell_expects_it(run, root
 )
 def test_any_error_that_stays_visible_fails_the_run(run, source):
     cleared = "import IPython.display as d; get_ipython().run_cell('[][0]'); d.clear_output()"
-    assert run(cleared, source, failsOnErrorOutput=True)["reason"] == "cell 2: ZeroDivisionError: division by zero"
+    assert run(cleared, source)["reason"] == "cell 2: ZeroDivisionError: division by zero"
 
 
 def test_the_reason_is_the_error_of_a_value_that_cannot_be_displayed(run):
@@ -371,24 +371,20 @@ def test_the_reason_is_readable_in_any_language(run, root, tmp_path, monkeypatch
     assert run(json.dumps(cell))["reason"] == f"cell 1: {reason}"
 
 
+def test_a_parameter_without_effect_fails_the_run_before_any_cell(run, root):
+    outcome = run("region = 'all'", "open('ran', 'w').write(region)", parameters={"regoin": "north"}, rulesVersion=2)
+    assert (outcome["status"], (root / "a/ran").exists()) == ("failed", False)
+    assert outcome["reason"].endswith('Did you mean "region"?')
+
+
 @pytest.mark.slow
-def test_a_job_of_0_6_0_only_warns_of_an_error_output(run, root):
+def test_a_warning_is_masked_and_outlasts_the_container(run, root):
     (settings.FOLDER / "secrets").write_bytes(b"PASSWORD=correct-horse\0")
     (root / "a/load.py").write_text("raise ValueError('correct-horse')")
-    outcome = run("%run load.py", "print('next')")
-    assert (outcome["status"], text_of(outputs(root)[1])) == ("succeeded", "next\n")
-    assert outcome["warnings"] == ["cell 1 shows an error, which will fail the run once the job is edited: ValueError: ***"]
+    outcome = run("import sys\n!{sys.executable} load.py || true")
+    assert (outcome["status"], outcome["warnings"]) == ("succeeded", ["cell 1: a shell command printed an exception: ValueError: ***"])
     (files.FOLDER / "runs/k.outcome").unlink()
     assert files.settle("k")["warnings"] == outcome["warnings"]
-
-
-@pytest.mark.slow
-def test_a_script_that_raises_in_a_shell_command_gives_a_warning(run, root):
-    (root / "a/load.py").write_text("raise ValueError('no data')")
-    handled = "import sys, traceback\ntry: 1 / 0\nexcept Exception: traceback.print_exc(file=sys.stdout)"
-    script = "!{sys.executable} load.py"
-    outcome = run(handled, script, script, tags={1: "raises-exception"}, failsOnErrorOutput=True)
-    assert (outcome["status"], outcome.get("warnings")) == ("succeeded", ["a shell command failed in cell 3: ValueError: no data"])
 
 
 # A kernel that is told to shut down has 2.5 s.
@@ -416,7 +412,7 @@ def export():
     ],
 )
 def test_background_work_finishes(run, root, source):
-    outcome = run(EXPORT, source, failsOnErrorOutput=True)
+    outcome = run(EXPORT, source)
     assert (outcome["status"], outcome.get("warnings"), (root / "a/out.csv").read_text()) == ("succeeded", None, "all")
     assert "exported" in text_of(outputs(root)[1])
 
@@ -427,55 +423,104 @@ def short_wait(run, monkeypatch):
     monkeypatch.setattr(job_runs, "RUNNER", [*job_runs.RUNNER[:2], shorten + job_runs.RUNNER[2]])
 
 
+KILLED = "background work was killed, because it had not ended 2 s after the last cell:"
+IMPORTS = """import asyncio, concurrent.futures as f, logging, multiprocessing.pool, os, subprocess, sys, threading, time
+def fail(*_): raise KeyError("a")
+async def fail_later(): fail()"""
+# Each source with its reason. The first three are the ones that CI runs.
+FAILURES = {
+    "threading.Thread(target=fail).start()": "a thread failed: KeyError: 'a'",
+    "!{sys.executable} load.py": "a script failed: ValueError: no data",
+    "subprocess.Popen(['sleep', '999'])": f"{KILLED} sleep",
+    "%%capture\nthread = threading.Thread(target=fail, daemon=True); thread.start(); thread.join()": "a thread failed: KeyError: 'a'",
+    "%%capture\n!{sys.executable} -c 'print(1'": "a script failed: SyntaxError: '(' was never closed",
+    "!{sys.executable} -m absent": "a script failed: No module named absent",
+    "f.ThreadPoolExecutor().map(fail, [1, 2])": "a background task failed: KeyError: 'a'",
+    "pool = multiprocessing.pool.ThreadPool(1); pool.apply_async(fail)": "a background task failed: KeyError: 'a'",
+    "task = asyncio.create_task(fail_later())": "a background task failed: KeyError: 'a'",
+    "child = multiprocessing.Process(target=fail); child.start(); child.join()": "a child process failed: KeyError: 'a'",
+    "subprocess.Popen('exit 3', shell=True)": "a background program failed: exit 3 exited with status 3",
+    "threading.Thread(target=time.sleep, args=[999], name='poller').start()": f"{KILLED} poller",
+    "task = asyncio.create_task(asyncio.sleep(999))": f"{KILLED} the asyncio task sleep",
+    "%%bash --bg\nsleep 999": f"{KILLED} a script with --bg",
+    "os.system('sleep 999 &'); time.sleep(0.2)": f"{KILLED} sleep",
+}
+
+
+@pytest.mark.parametrize("source", [pytest.param(each, marks=[] if k < 3 else pytest.mark.slow) for k, each in enumerate(FAILURES)])
+def test_background_work_that_fails_or_is_killed_fails_the_run(run, root, short_wait, source):
+    (root / "a/load.py").write_text("raise ValueError('no data')")
+    outcome = run(IMPORTS, source, "pass")
+    assert (outcome["status"], outcome["reason"]) == ("failed", f"cell 2: {FAILURES[source]}")
+    assert FAILURES[source] in text_of(outputs(root)[1])
+    assert not (files.FOLDER / "runs/k.success").exists()
+
+
 @pytest.mark.slow
-def test_background_work_that_fails_or_never_ends_gives_warnings(run, short_wait):
-    source = """threading.Thread(target=lambda file: time.sleep(999), args=[open("half.csv", "w")], name="poller").start()
+def test_a_cell_that_expects_errors_may_leave_failed_and_unfinished_work(run, root, short_wait):
+    (root / "a/load.py").write_text("raise ValueError('no data')")
+    outcome = run(IMPORTS, *FAILURES, "pass", tags=dict.fromkeys(range(1, len(FAILURES) + 1), "raises-exception"))
+    assert outcome["status"] == "succeeded", outcome
+    assert all(KILLED in warning for warning in outcome["warnings"])
+
+
+HANDLED = """def logged():
+    try: fail()
+    except KeyError: logging.exception("Exception in thread worker:")
+threading.Thread(target=logged).start()
+threading.Thread(target=sys.exit).start()
 threading.Thread(target=time.sleep, args=[999], daemon=True).start()
-f.ThreadPoolExecutor().submit(lambda: [][0]).exception()
-f.wait([f.ThreadPoolExecutor().submit(lambda: 1 / 0)])
-pool = multiprocessing.pool.ThreadPool(); pool.apply_async(lambda: time.sleep(4) or export())
-import ipywidgets; display(ipywidgets.HTML("<a href='half.csv'>a</a> <a href='out.csv'>b</a>"))
-threading.Thread(target=lambda: {}["a"]).start()"""
-    outcome = run(EXPORT, source, failsOnErrorOutput=True)
-    assert outcome["status"] == "succeeded"
+executor, pool = f.ThreadPoolExecutor(), multiprocessing.pool.ThreadPool(1)
+executor.submit(fail).exception()
+for call in (lambda: list(executor.map(lambda k: time.sleep(k) or fail(), [0.1, 0, 0.2])), pool.apply_async(fail).get):
+    try: call()
+    except KeyError: pass
+pool.apply_async(fail, error_callback=print)
+await asyncio.gather(fail_later(), return_exceptions=True)
+subprocess.run("false")
+subprocess.Popen(["sh", "-c", "trap 'exit 1' TERM; while sleep 0.1; do :; done"]).terminate()
+!false
+!{sys.executable} logs.py"""
+PACKAGE = """import asyncio, queue, subprocess, threading
+class Worker(threading.Thread):
+    def run(self): queue.Queue().get()
+Worker(name="worker").start()
+task = asyncio.create_task(asyncio.Event().wait())
+subprocess.Popen(["tail", "-f", "/dev/null"])"""
+
+
+def test_handled_errors_and_the_idle_workers_of_packages_fail_nothing(run, root, short_wait):
+    (root / "a/logs.py").write_text("import logging\ntry: 1 / 0\nexcept Exception: logging.exception('retrying')")
+    (root / "a/site-packages").mkdir()
+    (root / "a/site-packages/driver.py").write_text(PACKAGE)
+    examined = "!{sys.executable} -c 'raise OSError'\nif _exit_code: print('no export today')"
+    outcome = run(IMPORTS, HANDLED, "sys.path.append('site-packages'); import driver; driver.Worker().start()", "pass", examined)
+    assert outcome["status"] == "succeeded", outcome
     assert outcome["warnings"] == [
-        "background work was killed, because it had not ended 2 s after the last cell: poller",
-        "a task of a pool failed: ZeroDivisionError: division by zero",
-        "a thread failed in cell 2: KeyError: 'a'",
+        "cell 2: a shell command printed an exception: ZeroDivisionError: division by zero",
+        f"cell 3: {KILLED} worker",
     ]
+
+
+@pytest.mark.slow
+def test_a_report_keeps_no_file_that_killed_work_had_open(run, short_wait):
+    source = """threading.Thread(target=lambda file: time.sleep(999), args=[open("half.csv", "w")]).start()
+pool = multiprocessing.pool.ThreadPool(); pool.apply_async(lambda: time.sleep(4) or export())
+import ipywidgets; display(ipywidgets.HTML("<a href='half.csv'>a</a> <a href='out.csv'>b</a>"))"""
+    assert run(EXPORT, source, tags={1: "raises-exception"})["status"] == "succeeded"
     assert [path.read_text() for path in files.kept_folder("k").iterdir()] == ["all"]
 
 
 @pytest.mark.slow
-def test_a_background_script_is_awaited_and_gives_a_warning_if_it_never_ends(run, root, short_wait):
-    outcome = run("%%bash --bg\nsleep 999", "%%bash --bg\nsleep 1; printf all > out.csv", failsOnErrorOutput=True)
-    assert outcome["warnings"] == ["background work was killed, because it had not ended 2 s after the last cell: a script with --bg"]
-    assert (outcome["status"], (root / "a/out.csv").read_text()) == ("succeeded", "all")
+def test_background_scripts_are_awaited(run, root):
+    outcome = run("%%bash --bg\nsleep 1; printf a > a", "import os; os.system('(sleep 3; printf b > b) &')")
+    assert (outcome["status"], (root / "a/a").read_text(), (root / "a/b").read_text()) == ("succeeded", "a", "b")
 
 
 @pytest.mark.slow
-def test_the_notebooks_endless_tasks_and_programs_give_warnings_but_those_of_packages_do_not(run, root, short_wait):
-    start = "import asyncio, subprocess; task = asyncio.create_task(asyncio.{}); subprocess.Popen({})\n"
-    (root / "a/site-packages").mkdir()
-    (root / "a/site-packages/driver.py").write_text(start.format("Event().wait()", ["tail", "-f", "/dev/null"]))
-    failures = """async def fail(key): {}[key]
-await asyncio.gather(fail("fetched"), return_exceptions=True)
-failed = asyncio.create_task(fail("unnoticed"))"""
-    load = "import sys; sys.path.append('site-packages'); import driver"
-    outcome = run(load, start.format("sleep(999)", ["sleep", "999"]) + failures, failsOnErrorOutput=True)
-    assert outcome["status"] == "succeeded"
-    assert outcome["warnings"] == [
-        "background work was killed, because it had not ended 2 s after the last cell: sleep, the asyncio task sleep",
-        "an asyncio task failed: KeyError: 'unnoticed'",
-    ]
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize(("order", "status"), [({"failsOnErrorOutput": True}, "failed"), ({}, "succeeded")])
-def test_a_pool_has_until_the_timeout_which_does_not_fail_a_job_of_0_6_0(run, order, status):
-    outcome = run(EXPORT, "f.ThreadPoolExecutor().submit(time.sleep, 999)", timeout_ms=25_000, **order)
-    assert outcome["status"] == status
-    assert "timeout" in outcome["reason"] if order else "was killed" in outcome["warnings"][0]
+def test_a_pool_has_until_the_timeout(run, short_wait):
+    outcome = run(EXPORT, "f.ThreadPoolExecutor().submit(time.sleep, 999)", timeout_ms=10_000)
+    assert (outcome["status"], "timeout" in outcome["reason"]) == ("failed", True)
 
 
 @pytest.mark.slow
@@ -496,7 +541,7 @@ def test_the_reason_names_the_error_of_a_long_query(run, source):
 def test_the_reason_names_egress_for_a_wrapped_error_in_a_script(run, root):
     (root / "a/load.py").write_text("raise ValueError('no data') from OSError('x' * 9000 + 'Connection refused')")
     load = "from regent_jupyter.container import refusals as r; r.load_ipython_extension(get_ipython())"
-    reason = run(f"{load}; r.explain = lambda _: [r.BLOCKED + ' db']", "%run load.py", failsOnErrorOutput=True)["reason"]
+    reason = run(f"{load}; r.explain = lambda _: [r.BLOCKED + ' db']", "%run load.py")["reason"]
     assert reason == "cell 2: ValueError: no data (Blocked by Regent's egress setting: db)"
 
 

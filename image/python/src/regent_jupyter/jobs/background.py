@@ -1,6 +1,6 @@
 """
-Waits for the work that a notebook's last cell has left running. The runner sends this source to the kernel, which may have another Python.
-Unlike the interpreter's exit, it leaves the pools open, so that the work can submit more, as it can in JupyterLab.
+Records the failures that do not fail their cell, and waits for the work that the last cell has left running. The runner sends this source
+to the kernel, which may have another Python. Unlike the interpreter's exit, it leaves the pools open, so that the work can submit more.
 """
 
 from __future__ import annotations
@@ -8,31 +8,103 @@ from __future__ import annotations
 import asyncio
 import gc
 import json
-import multiprocessing
+import multiprocessing.pool
+import multiprocessing.process
 import os
+import re
 import subprocess
 import sys
 import threading
 import time
 from collections import deque
 from collections.abc import Callable
-from concurrent.futures import Future
-from contextlib import suppress
+from concurrent.futures import Executor, Future
+from contextlib import redirect_stdout, suppress
+from contextvars import ContextVar
 from functools import wraps
 from traceback import format_exception_only
-from typing import Any
+from types import FrameType
+from typing import Any, NamedTuple
 
 POLL_S = 0.05
 # The search for tasks visits every object, and holds the interpreter's lock meanwhile.
 SEARCH_EVERY_S = 1
 KERNEL_MODULES = ("ipykernel", "IPython", "pydevd", "_pydev")
 STANDARD_LIBRARY = os.path.dirname(threading.__file__) + os.sep
+# A terminal ends each line with a carriage return. A script that does not compile, or does not exist, has no traceback.
+SCRIPT_ERROR = re.compile(
+    r"(?:Traceback \(most recent call last\):|  File .*, line \d+)\r\n(?:(?: .*|\r)\n)+(.+)"
+    r"|python[\d.]*: ((?:can't open file|No module named) .+)"
+)
+COLORS = re.compile(r"\x1b\[[\d;]*m")
+MAX_PRINTED_CHARACTERS = 1 << 16
 
-_failures: dict[object, str] = {}
-# What the notebook's own code has started. The programs and tasks of packages, such as Spark's JVM, usually never end.
-_programs: dict[int, str] = {}
-_coroutines: set[Any] = set()
-_failed_coroutines: deque[Any] = deque(maxlen=100)
+# The id of the request whose cell started some work, and whether the notebook's own code did so. Packages leave workers running, such as
+# Spark's JVM, and ignore errors on purpose.
+Origin = tuple[str, bool]
+
+
+class Problem(NamedTuple):
+    # One of `thread`, `task`, `program`, `script`, `traceback` and `killed`. ending.py describes them.
+    kind: str
+    detail: str
+    request: str
+    is_own: bool
+
+
+class _Group:
+    """One task of a pool, or all tasks of one `map`, which raises only their first error."""
+
+    is_fetched = False
+
+
+_failures: dict[object, Problem] = {}
+_programs: dict[int, tuple[str, Origin]] = {}
+# The programs whose exit status the notebook may never ask for.
+_unattended: dict[Any, Origin] = {}
+_coroutines: dict[Any, Origin] = {}
+_failed_coroutines: deque[tuple[Any, Origin]] = deque(maxlen=100)
+_mapping: ContextVar[_Group | None] = ContextVar("mapping", default=None)
+
+
+def _shell() -> Any:
+    return sys.modules["IPython"].get_ipython()
+
+
+def _request() -> str:
+    """Returns the id of the request on whose behalf this thread works."""
+    inherited = getattr(threading.current_thread(), "regent_origin", None)
+    return inherited[0] if inherited else getattr(_shell(), "parent_header", {}).get("header", {}).get("msg_id", "")
+
+
+def _files_in(frame: FrameType | None) -> list[str]:
+    """Returns the files in a stack, innermost first, without the standard library and these patches."""
+    files: list[str] = []
+    while frame is not None:
+        file = frame.f_code.co_filename
+        if frame.f_globals is not globals() and ("-packages/" in file or not file.startswith((STANDARD_LIBRARY, "<frozen"))):
+            files.append(file)
+        frame = frame.f_back
+    return files
+
+
+def _origin() -> Origin:
+    return _request(), any("-packages/" not in file for file in _files_in(sys._getframe())[:1])
+
+
+def _describe(error: BaseException | None) -> str:
+    return "".join(format_exception_only(type(error), error))
+
+
+def _noting(original: Callable[..., Any], note: Callable[..., object]) -> Any:
+    """Returns a function that first calls `note` with its positional arguments. The kernel may lack regent_jupyter.upstream.patch."""
+
+    @wraps(original)
+    def patched(*arguments: Any, **options: Any) -> Any:
+        note(*arguments)
+        return original(*arguments, **options)
+
+    return patched
 
 
 def _threads() -> list[Any]:
@@ -40,41 +112,78 @@ def _threads() -> list[Any]:
     return [each for each in threading.enumerate() if each not in own and not type(each).__module__.startswith(KERNEL_MODULES)]
 
 
-def watch_futures() -> None:
+def _watch_threads() -> None:
+    def note_start(worker: Any) -> None:
+        request, is_own = _origin()
+        module = sys.modules.get(type(worker).__module__)
+        vars(worker).update(regent_origin=(request, is_own and "-packages/" not in (getattr(module, "__file__", None) or "")))
+
+    def note_failure(failure: Any) -> None:
+        if failure.exc_type is not SystemExit:
+            _failures.setdefault(("thread", _request()), Problem("thread", _describe(failure.exc_value), _request(), True))
+
+    for worker_class in (threading.Thread, multiprocessing.process.BaseProcess):
+        worker_class.start = _noting(worker_class.start, note_start)
+    threading.excepthook = _noting(threading.excepthook, note_failure)
+
+
+def _watch_pools() -> None:
     """Records the exceptions that nothing fetches. A future is often discarded before the notebook ends."""
-    set_exception = Future.set_exception
 
-    def record(future: Future[Any], exception: BaseException | None) -> None:
-        _failures[vars(future).setdefault("regent_key", object())] = "".join(format_exception_only(type(exception), exception))
-        set_exception(future, exception)
+    def note_start(task: Any, *_: Any) -> None:
+        vars(task).update(regent_origin=_origin(), regent_group=_mapping.get() or _Group())
 
-    def fetching(method: Callable[..., Any]) -> Callable[..., Any]:
-        def fetch(future: Future[Any], timeout: float | None = None) -> Any:
+    def note_failure(task: Any, error: Any = None) -> None:
+        if hasattr(task, "regent_group") and not task.regent_group.is_fetched:
+            _failures[task.regent_group] = Problem("task", _describe(error), *task.regent_origin)
+
+    def note_result(task: Any, _: int, result: tuple[bool, Any]) -> None:
+        if not result[0] and task._error_callback is None:
+            note_failure(task, result[1])
+
+    def fetching(method: Callable[..., Any], has_failed: Callable[[Any], object]) -> Callable[..., Any]:
+        @wraps(method)
+        def fetch(task: Any, *arguments: Any, **options: Any) -> Any:
             try:
-                return method(future, timeout)
+                return method(task, *arguments, **options)
             finally:
-                _failures.pop(vars(future).get("regent_key"), None)
-                # The traceback would otherwise form a cycle with the future.
-                del future
+                if hasattr(task, "regent_group") and has_failed(task):
+                    task.regent_group.is_fetched = True
+                    _failures.pop(task.regent_group, None)
+                # The traceback would otherwise form a cycle with the task.
+                del task
 
         return fetch
 
-    # The kernel may lack regent_jupyter.upstream.patch.
-    patched: Any = Future
-    patched.set_exception, patched.result, patched.exception = record, fetching(Future.result), fetching(Future.exception)
+    executor: Any = Executor
+    future: Any = Future
+    result: Any = multiprocessing.pool.ApplyResult
+    map_result: Any = multiprocessing.pool.MapResult
+    map_tasks = executor.map
+
+    @wraps(map_tasks)
+    def map_as_one(*arguments: Any, **options: Any) -> Any:
+        token = _mapping.set(_Group())
+        try:
+            return map_tasks(*arguments, **options)
+        finally:
+            _mapping.reset(token)
+
+    executor.map = map_as_one
+    for task_class in (future, result):
+        task_class.__init__ = _noting(task_class.__init__, note_start)
+    future.set_exception = _noting(future.set_exception, note_failure)
+    future.result, future.exception = (fetching(each, lambda task: task._exception) for each in (future.result, future.exception))
+    for result_class in (result, map_result):
+        result_class._set = _noting(result_class._set, note_result)
+    result.get, result.successful = (fetching(each, result.ready) for each in (result.get, result.successful))
 
 
-def _is_called_by_notebook() -> bool:
-    """Returns whether the nearest code that called a patch, outside the standard library, is not an installed package."""
-    frame = sys._getframe(2)
-    while frame is not None and "-packages/" not in frame.f_code.co_filename:
-        if not frame.f_code.co_filename.startswith((STANDARD_LIBRARY, "<frozen")):
-            return True
-        frame = frame.f_back
-    return False
+def _name_of(program: Any) -> str:
+    return str(program.args[0] if isinstance(program.args, (list, tuple)) else program.args)
 
 
-def watch_starts() -> None:
+def _watch_starts() -> None:
     """Records the programs and the asyncio tasks that the notebook starts."""
     program_class: Any = subprocess.Popen
     loop_class: Any = asyncio.BaseEventLoop
@@ -83,41 +192,88 @@ def watch_starts() -> None:
     @wraps(start_program)
     def record_program(program: Any, *arguments: Any, **options: Any) -> None:
         start_program(program, *arguments, **options)
-        if _is_called_by_notebook():
-            _programs[program.pid] = str(program.args[0] if isinstance(program.args, (list, tuple)) else program.args)
+        if (origin := _origin())[1]:
+            _programs[program.pid] = (_name_of(program), origin)
+            # A reference would keep its pipes open.
+            if not (program.stdin or program.stdout or program.stderr):
+                _unattended[program] = origin
 
     def note_end(task: Any) -> None:
-        _coroutines.discard(task)
+        origin = _coroutines.pop(task)
         # Unlike `exception()`, this does not count as fetching the error.
         if task._log_traceback:
-            _failed_coroutines.append(task)
+            _failed_coroutines.append((task, origin))
 
     @wraps(start_task)
     def record_task(*arguments: Any, **options: Any) -> Any:
         task = start_task(*arguments, **options)
-        if threading.current_thread() is threading.main_thread() and _is_called_by_notebook():
-            _coroutines.add(task)
+        if threading.current_thread() is threading.main_thread() and (origin := _origin())[1]:
+            _coroutines[task] = origin
             task.add_done_callback(note_end)
         return task
 
+    def note_scripts() -> None:
+        for script in _scripts():
+            vars(script).setdefault("regent_origin", (_request(), True))
+
     program_class.__init__, loop_class.create_task = record_program, record_task
+    program_class.send_signal = _noting(program_class.send_signal, lambda program, *_: _unattended.pop(program, None))
+    _shell().events.register("post_execute", note_scripts)
 
 
-def _running_programs() -> list[str]:
-    names: list[str] = []
-    for pid, name in list(_programs.items()):
+class _Recorder:
+    """A stream that keeps the end of what it passes on."""
+
+    def __init__(self, stream: Any) -> None:
+        self._stream = stream
+        self.text = ""
+
+    def write(self, text: str) -> int:
+        self.text = (self.text + text)[-MAX_PRINTED_CHARACTERS:]
+        return self._stream.write(text)
+
+    def __getattr__(self, name: str) -> Any:
+        return getattr(self._stream, name)
+
+
+def _watch_shell_commands() -> None:
+    """Records the exceptions that `!command` prints. Only its exit status tells an uncaught one from a logged one."""
+    module: Any = sys.modules["ipykernel.zmqshell"]
+    system = module.system
+
+    def record(command: str) -> Any:
+        recorder: Any = _Recorder(sys.stdout)
+        with redirect_stdout(recorder):
+            status = system(command)
+        for error in SCRIPT_ERROR.findall(COLORS.sub("", recorder.text))[-1:]:
+            kind = "script" if status else "traceback"
+            _failures.setdefault((kind, _request()), Problem(kind, "".join(error), _request(), bool(status)))
+        return status
+
+    module.system = record
+
+
+def watch() -> None:
+    _watch_threads()
+    _watch_pools()
+    _watch_starts()
+    _watch_shell_commands()
+
+
+def _running_programs() -> list[tuple[str, Origin]]:
+    running: list[tuple[str, Origin]] = []
+    for pid, program in list(_programs.items()):
         with suppress(ChildProcessError):
             if os.waitid(os.P_PID, pid, os.WEXITED | os.WNOHANG | os.WNOWAIT) is None:
-                names.append(name)
+                running.append(program)
                 continue
         _programs.pop(pid, None)
-    return names
+    return running
 
 
-def _running_scripts() -> list[str]:
-    """IPython starts the program of `%%bash --bg` in a thread of its own, where `watch_starts` cannot attribute it to the notebook."""
-    magics = sys.modules["IPython"].get_ipython().magics_manager.registry.get("ScriptMagics")
-    return ["a script with --bg" for script in getattr(magics, "bg_processes", []) if script.returncode is None]
+def _scripts() -> list[Any]:
+    """IPython starts the program of `%%bash --bg` in a thread of its own, where `_origin` cannot attribute it to the notebook."""
+    return getattr(_shell().magics_manager.registry.get("ScriptMagics"), "bg_processes", [])
 
 
 def _running_coroutines() -> list[Any]:
@@ -140,49 +296,62 @@ def _pool_tasks() -> list[Callable[[], bool]]:
     return [is_done for is_done in tests if not is_done()]
 
 
-def _busy_names() -> list[str]:
+def _origin_of(worker: Any) -> Origin:
+    return getattr(worker, "regent_origin", ("", False))
+
+
+def _busy_workers() -> list[tuple[str, Origin]]:
     """Names the threads, processes and asyncio tasks that have work. The idle workers of a pool never end by themselves."""
     frames = sys._current_frames()
-    names: list[str] = []
+    busy: list[tuple[str, Origin]] = []
     workers: set[int] = set()
     for thread in _threads():
         frame = frames.get(thread.ident)
         if hasattr(thread, "pending_work_items"):
             workers.update(thread.processes)
         elif not thread.daemon and not (frame and frame.f_code.co_name == "_worker" and "_WorkItem" in frame.f_globals):
-            names.append(thread.name)
+            request, is_own = _origin_of(thread)
+            # A package's thread may be running a function of the notebook.
+            busy.append((thread.name, (request, is_own or any("-packages/" not in file for file in _files_in(frame)))))
     children = multiprocessing.active_children()
-    names += [each.name for each in children if not each.daemon and each.pid not in workers and "Manager-" not in each.name]
-    coroutines = [f"the asyncio task {getattr(task.get_coro(), '__name__', task.get_name())}" for task in _running_coroutines()]
-    return names + _running_programs() + _running_scripts() + coroutines
+    busy += [(each.name, _origin_of(each)) for each in children if not (each.daemon or each.pid in workers or "Manager-" in each.name)]
+    busy += [("a script with --bg", _origin_of(script)) for script in _scripts() if script.returncode is None]
+    for task in _running_coroutines():
+        busy.append((f"the asyncio task {getattr(task.get_coro(), '__name__', task.get_name())}", _coroutines[task]))
+    return _running_programs() + busy
 
 
-def wait(deadline: float, limit_s: float, limits_pools: bool) -> str:
+def _unnoticed_failures() -> list[Problem]:
+    problems = list(_failures.values())
+    problems += [Problem("task", _describe(task.exception()), *origin) for task, origin in _failed_coroutines if task._log_traceback]
+    for program, origin in list(_unattended.items()):
+        # A higher status means a signal, with which the notebook may have stopped the program.
+        if program.returncode is None and 0 < (program.poll() or 0) < 128:
+            problems.append(Problem("program", f"{_name_of(program)} exited with status {program.returncode}", *origin))
+    return problems
+
+
+def wait(deadline: float) -> str:
     """
-    Returns a list of warnings as JSON in hex, which no formatter of the notebook alters. This call blocks the event loop, so it returns
+    Returns a list of problems as JSON in hex, which no formatter of the notebook alters. This call blocks the event loop, so it returns
     `[null]` if the runner must run `await_coroutines` and call again.
     """
-    warnings: list[str] = []
     has_waited = False
     while True:
         is_late = time.monotonic() > deadline
         # A task that awaits a pool gets its turn even after the limit.
-        if _running_coroutines() and (has_waited or not is_late) and sys.modules["IPython"].get_ipython().autoawait:
+        if _running_coroutines() and (has_waited or not is_late) and _shell().autoawait:
             return b"[null]".hex()
         # A thread may submit a task and end between two checks, or a task may start a thread.
-        before, tasks, names = _busy_names(), _pool_tasks(), _busy_names()
-        if not (before or tasks or names):
+        before, tasks, busy = _busy_workers(), _pool_tasks(), _busy_workers()
+        if not tasks and ((is_late and busy) or not (before or busy)):
             break
         for is_done in tasks:
-            while not is_done() and not (limits_pools and time.monotonic() > deadline):
+            while not is_done():
                 time.sleep(POLL_S)
-        if is_late and ((limits_pools and tasks) or (names and not tasks)):
-            left = ", ".join(names) or "a pool"
-            warnings.append(f"background work was killed, because it had not ended {limit_s:.0f} s after the last cell: {left}")
-            break
         has_waited = bool(tasks)
         time.sleep(POLL_S if tasks else SEARCH_EVERY_S)
-    warnings += [f"a task of a pool failed: {text}" for text in list(_failures.values())[:1]]
-    errors = [task.exception() for task in _failed_coroutines if task._log_traceback]
-    warnings += [f"an asyncio task failed: {''.join(format_exception_only(type(error), error))}" for error in errors[:1]]
-    return json.dumps(warnings).encode().hex()
+    problems = _unnoticed_failures() + [Problem("killed", name, *origin) for name, origin in busy]
+    # One problem of each kind for each cell bounds the reply.
+    distinct = {(each.kind, each.request, each.is_own): each for each in reversed(problems)}
+    return json.dumps([each for each in problems if distinct[each.kind, each.request, each.is_own] is each]).encode().hex()

@@ -11,6 +11,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any, override
 
+import psutil
 from jupyter_client.client import KernelClient
 from nbclient import NotebookClient
 from nbclient.exceptions import CellExecutionComplete
@@ -19,12 +20,13 @@ from nbformat import NotebookNode, v4
 from regent_jupyter.container.secrets import COLORS, Masker
 from regent_jupyter.kernels.user_python import user_command
 
-from .ending import expects_errors, raise_on_exit
+from .ending import Problem, expects_errors, raise_on_exit
 
 # Further output is only in the result.
 MAX_LOG_CHARACTERS = 1 << 20
 MAX_STDERR_CHARACTERS = 4000
 PIPE_BYTES = 1 << 16
+ORPHAN_POLL_S = 0.1
 JSON_TYPE = re.compile(r"application/(.*\+)?json")
 # ipykernel forwards descriptor 2 in a thread, which dies with the kernel and so loses the message of a crash. This points the descriptor
 # back at the runner. It is restored at exit, when ipykernel writes to it to stop that thread.
@@ -44,12 +46,12 @@ def _storable(kind: str, value: object) -> tuple[str, object]:
     return kind, "".join(value) if isinstance(value, list) and all(isinstance(line, str) for line in value) else json.dumps(value)
 
 
-def _warnings_in(reply: Any) -> list[Any]:
+def _problems_in(reply: Any) -> list[Any]:
     """Decodes the answer of `wait` in background.py."""
     with suppress(LookupError, TypeError, ValueError):
         text = reply["content"]["user_expressions"]["wait"]["data"]["text/plain"]
         return json.loads(bytes.fromhex(re.findall("5b[0-9a-f]*5d", text)[0]))
-    return ["the kernel did not report whether its background work had ended"]
+    return [["unreported", "", "", False]]
 
 
 class LoggingClient(NotebookClient):
@@ -75,6 +77,8 @@ class LoggingClient(NotebookClient):
         self._index_by_request: dict[str, int] = {}
         # The errors that the kernel has sent since the last check, each with its cell's index.
         self._errors: list[tuple[int, dict[str, Any]]] = []
+        # The programs that a shell has started with `&`, each with the index of the cell after which it was first seen.
+        self._orphans: dict[psutil.Process, Problem] = {}
 
     @override
     async def async_start_new_kernel(self, **kwargs: Any) -> None:
@@ -92,7 +96,7 @@ class LoggingClient(NotebookClient):
         client = await super().async_start_new_kernel_client()
         if self.km and self.km.kernel_spec and self.km.kernel_spec.language.lower() == "python":
             expressions = {"stderr": f"exec({BYPASS_FORWARDING!r}, {{}})", "path": "__import__('sys').path", "exit": STAY_AFTER_EXIT}
-            source = Path(__file__).with_name("background.py").read_text() + "watch_futures(); watch_starts()"
+            source = Path(__file__).with_name("background.py").read_text() + "watch()"
             expressions["background"] = f"exec({source!r}, {BACKGROUND_SCOPE})"
             reply: Any = await self.async_wait_for_reply(client.execute("", silent=True, user_expressions=expressions))
             with suppress(LookupError, TypeError, ValueError, SyntaxError):
@@ -109,7 +113,17 @@ class LoggingClient(NotebookClient):
     def _end_cell(self, **event: Any) -> None:
         self._read_stderr()
         self._stderr_cell = None
+        self._find_orphans()
         raise_on_exit(**event)
+
+    def _find_orphans(self) -> list[Problem]:
+        """Returns the running programs that have outlived their shell. A daemon does not count, because it leaves the kernel's session."""
+        running: list[Problem] = []
+        for child in psutil.Process().children() if self._process else []:
+            with suppress(psutil.Error, OSError):
+                if child.pid != self._process.pid == os.getsid(child.pid) and child.status() != psutil.STATUS_ZOMBIE:
+                    running.append(self._orphans.setdefault(child, Problem("killed", child.name(), self._index, True)))
+        return running
 
     def _take_shown_errors(self) -> list[tuple[int, dict[str, Any]]]:
         """Returns the new, unexpected errors that a cell or an output widget still shows."""
@@ -120,28 +134,35 @@ class LoggingClient(NotebookClient):
         shown = [output.get("traceback") for area in areas for output in area.get("outputs", [])]
         return [(index, error) for index, error in errors if error["traceback"] in shown and not expects_errors(self.nb.cells[index])]
 
-    async def _await_background(self, limit_s: float, limits_pools: bool) -> list[str]:
-        """Runs background.py in a Python kernel, and returns its warnings. Output goes to the last cell meanwhile."""
-        if not self._module_path or self._index is None or self.kc is None:
-            return []
+    async def _await_background(self, limit_s: float) -> list[Problem]:
+        """Waits for the work that the cells have left running, and returns its problems."""
         # All processes of a machine share this clock.
         deadline = time.monotonic() + limit_s
+        problems = await self._await_kernel(deadline)
+        while (orphans := self._find_orphans()) and time.monotonic() < deadline:
+            await asyncio.sleep(ORPHAN_POLL_S)
+        return problems + orphans
+
+    async def _await_kernel(self, deadline: float) -> list[Problem]:
+        """Runs background.py in a Python kernel. Output goes to the last cell meanwhile."""
+        if not self._module_path or self._index is None or self.kc is None:
+            return []
         cell = self._stderr_cell = self.nb.cells[self._index]
         self.set_trait("record_timing", False)
-        call = f"{BACKGROUND_SCOPE}['wait']({deadline}, {limit_s}, {limits_pools})"
+        call = f"{BACKGROUND_SCOPE}['wait']({deadline})"
         code = ""
         while True:
             request = self.kc.execute(code, silent=True, user_expressions={"wait": call})
             reply, _ = await asyncio.gather(self.async_wait_for_reply(request), self._async_poll_output_msg(request, cell, self._index))
-            warnings = _warnings_in(reply)
-            if warnings == [None]:
+            problems = _problems_in(reply)
+            if problems == [None]:
                 code = f"await {BACKGROUND_SCOPE}['await_coroutines']({deadline})"
             # The kernel aborts the requests that closely follow `sys.exit()`.
             elif reply and reply["content"]["status"] != "aborted":
                 break
         self._read_stderr()
         self._stderr_cell = None
-        return warnings
+        return [Problem(kind, detail, self._index_by_request.get(request), is_own) for kind, detail, request, is_own in problems]
 
     @override
     async def _async_poll_output_msg(self, parent_msg_id: str, cell: NotebookNode, cell_index: int) -> None:

@@ -127,13 +127,13 @@ def _assignments(parent: ast.AST) -> Iterator[ast.Assign | ast.AnnAssign]:
             yield from _assignments(node)
 
 
-def _parse(source: str) -> ast.Module:
+def parse_cell(source: str) -> ast.Module:
     with suppress(SyntaxError):
         return ast.parse(source, type_comments=True)
     # Importing IPython is slow, and few cells need it.
     from IPython.core.inputtransformer2 import TransformerManager
 
-    python = TransformerManager().transform_cell(re.sub(r"\A(\s*%%.*\n)+", "", source))
+    python = TransformerManager().transform_cell(source)
     with suppress(SyntaxError):
         return ast.parse(python, type_comments=True)
     return ast.parse(python)
@@ -143,7 +143,7 @@ def declarations_in(source: str) -> dict[str, Declaration]:
     """Returns the global names that a cell assigns or annotates."""
     found: dict[str, Declaration] = {}
     with suppress(*UNPARSABLE):
-        for node in _assignments(_parse(source)):
+        for node in _assignments(parse_cell(re.sub(r"\A(\s*%%.*\n)+", "", source))):
             is_plain = isinstance(node, ast.Assign)
             annotation = ast.Constant(node.type_comment) if is_plain else node.annotation
             for name, value in (pair for target in (node.targets if is_plain else [node.target]) for pair in _bindings(target, node.value)):

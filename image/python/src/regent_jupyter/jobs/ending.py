@@ -5,7 +5,7 @@ import signal
 from collections.abc import Callable
 from copy import copy
 from itertools import pairwise
-from typing import Any
+from typing import Any, NamedTuple
 
 from nbformat import NotebookNode, v4
 
@@ -18,9 +18,19 @@ CLEAN_STATUSES = ("", "0", "None", "False")
 EXIT_ADVICE = re.compile(r".*UserWarning: To exit: use 'exit'.*\n.*\n")
 # What container/refusals.py adds to a cell that fails with a network error.
 EGRESS_HINT = re.compile(r"^regent: (Blocked by Regent's egress setting: .*|egress is none|Only clients that use http_proxy[^.]*)", re.M)
-THREAD_ERROR = re.compile(r"^(?:Exception in thread|Process) .*:\nTraceback .*\n(?:(?: .*)?\n)+(.+)", re.M)
-# `!command` runs in a terminal, which ends each line with a carriage return.
-SHELL_ERROR = re.compile(r"^Traceback \(most recent call last\):\r\n(?: .*\n)+(.+)", re.M)
+PROCESS_ERROR = re.compile(r"^Process .*:\nTraceback .*\n(?:(?: .*)?\n)+(.+)", re.M)
+PROBLEMS = {
+    "thread": "a thread failed: {}",
+    "process": "a child process failed: {}",
+    "task": "a background task failed: {}",
+    "program": "a background program failed: {}",
+    "script": "a script failed: {}",
+    "traceback": "a shell command printed an exception: {}",
+    "killed": "background work was killed, because it had not ended {limit_s:.0f} s after the last cell: {}",
+    "unreported": "the kernel did not report whether its background work had ended",
+}
+# The names with which a notebook handles a problem of this kind.
+STATUS_NAMES = {"script": "_exit_code", "process": "exitcode"}
 CHAINED = re.compile(r"\s*(The above exception was|During handling of the above)")
 # A run's reason has 300 characters, and starts with the cell's number.
 MAX_REASON = 285
@@ -34,6 +44,25 @@ class CleanExit(Exception):
 
 class CellError(Exception):
     """A cell has failed, and its outputs show that."""
+
+
+class BackgroundError(Exception):
+    """The cells have succeeded, but work that one of them started has not."""
+
+
+class Problem(NamedTuple):
+    """A failure that did not fail its cell, or work that did not end."""
+
+    # A key of PROBLEMS.
+    kind: str
+    detail: str
+    # The index of the cell that started the work, if it is known.
+    cell: int | None
+    # Whether the work is the notebook's own, and not that of a package.
+    is_own: bool
+
+    def describe(self, limit_s: float) -> str:
+        return PROBLEMS[self.kind].format(self.detail.strip(), limit_s=limit_s)
 
 
 def expects_errors(cell: NotebookNode) -> bool:
@@ -103,14 +132,19 @@ def reason_for(error: str, cell: NotebookNode) -> str:
     return shorten(error, room) + suffix
 
 
-def printed_failures(notebook: NotebookNode) -> list[str]:
-    """Describes the uncaught exceptions of threads, child processes and shell commands, which Python only prints."""
-    return [
-        f"{what} failed in cell {cell_number(notebook, index)}: {found[1]}"
-        for index, cell in enumerate(notebook.cells)
-        for what, pattern, stream in (("a thread", THREAD_ERROR, "stderr"), ("a shell command", SHELL_ERROR, "stdout"))
-        if not expects_errors(cell) and (found := pattern.search(_printed(cell, stream)))
-    ]
+def failed_processes(notebook: NotebookNode) -> list[Problem]:
+    """Finds the uncaught exceptions of the processes of multiprocessing, which only print them."""
+    printed = (PROCESS_ERROR.search(_printed(cell, "stderr")) for cell in notebook.cells)
+    return [Problem("process", found[1], index, True) for index, found in enumerate(printed) if found]
+
+
+def is_expected(problem: Problem, notebook: NotebookNode) -> bool:
+    """Returns whether the problem's cell allows errors, or whether it or the next code cell examines the exit status."""
+    if problem.cell is None:
+        return False
+    cells = [cell for cell in notebook.cells[problem.cell :] if cell.cell_type == "code"][:2]
+    name = STATUS_NAMES.get(problem.kind)
+    return expects_errors(cells[0]) or (name is not None and any(name in cell.source for cell in cells))
 
 
 def cell_number(notebook: NotebookNode, index: int) -> int:

@@ -10,15 +10,18 @@ import keyword
 from contextlib import suppress
 from dataclasses import replace
 from difflib import get_close_matches
+from pathlib import Path
 from typing import Any
 
 from nbformat import NotebookNode, v4
 
 from .declarations import Declaration, declarations_in
 from .files import Json
+from .usage import Variable, is_loaded_in
 from .values import kind_named
 
 INJECTED = "injected-parameters"
+NO_EFFECT = 'the parameter "{}" would have no effect, because'
 
 type Declarations = dict[str, Declaration]
 
@@ -66,16 +69,39 @@ def _cell_source(parameters: dict[str, str], declared: Declarations) -> str:
     return "\n".join(lines)
 
 
+def _require_effect(notebook: NotebookNode, name: str, folder: Path) -> None:
+    """Raises JobError if the notebook would ignore the injected value. It may leave a parameter unused that it has declared."""
+    variable = Variable(name, folder)
+    injected = _index_of(notebook, INJECTED) or 0
+    # After the injected cell, a cell's index is its number in the source notebook.
+    for number, cell in enumerate(notebook.cells):
+        if number == injected or cell.cell_type != "code" or "skip-execution" in cell.metadata.get("tags", []):
+            continue
+        if number < injected:
+            variable.note_definitions(cell.source)
+        elif (use := variable.first_use(cell.source)) == "read":
+            return
+        elif use == "replaced":
+            raise JobError(f'{NO_EFFECT.format(name)} cell {number} replaces it. Assign it only in the cell with the tag "parameters"')
+    if variable.is_read_by_function:
+        return
+    source = _tagged_source(notebook)
+    if name not in (declared := declarations_in(source)):
+        similar = get_close_matches(name, declared, n=1)
+        advice = f'Did you mean "{similar[0]}"?' if similar else 'Assign its default in a cell with the tag "parameters"'
+        raise JobError(f"{NO_EFFECT.format(name)} the notebook does not read it. {advice}")
+    if is_loaded_in(source, name):
+        raise JobError(f'{NO_EFFECT.format(name)} only the cell with the tag "parameters" reads it. Move that code to a later cell')
+
+
 def _warnings(notebook: NotebookNode, parameters: dict[str, str], declared: Declarations) -> list[str]:
     if _index_of(notebook, "parameters") is None:
-        return ['no cell has the tag "parameters", so the values are text, and are set before the first cell, which may overwrite them']
+        return ['no cell has the tag "parameters", so the values are text']
     warnings: list[str] = []
     for name in parameters:
         advice = f'To state its type, annotate it in the notebook, as in "{name}: int" (or str, bool, float, list, dict, date, Path)'
         if name not in declared:
-            if similar := get_close_matches(name, declared, n=1):
-                advice = f'Did you mean "{similar[0]}"?'
-            warnings.append(f'the cell with the tag "parameters" does not assign "{name}". {advice}')
+            warnings.append(f'"{name}" stays text, because the cell with the tag "parameters" does not assign it. {advice}')
         elif not declared[name].kinds and declared[name].kind is None:
             warnings.append(f'"{name}" gets the type of its computed default, so only a run can check the value. {advice}')
         elif not declared[name].kinds:
@@ -96,8 +122,8 @@ def _differences(notebook: NotebookNode, parameters: dict[str, str], declared: D
     return differences
 
 
-def inject(notebook: NotebookNode, parameters: dict[str, str], language: str, is_legacy: bool = False) -> list[str]:
-    """Inserts the cell with the values, and returns warnings. Raises JobError if a parameter is invalid."""
+def inject(notebook: NotebookNode, parameters: dict[str, str], language: str, folder: Path, is_legacy: bool = False) -> list[str]:
+    """Inserts the cell with the values, and returns warnings. Raises JobError if a parameter is invalid or would have no effect."""
     if not parameters:
         return []
     if language.lower() != "python":
@@ -112,6 +138,8 @@ def inject(notebook: NotebookNode, parameters: dict[str, str], language: str, is
         del cell["id"]
     tagged = _index_of(notebook, "parameters")
     notebook.cells.insert(0 if tagged is None else tagged + 1, cell)
+    for name in parameters:
+        _require_effect(notebook, name, folder)
     return _warnings(notebook, parameters, declared)
 
 

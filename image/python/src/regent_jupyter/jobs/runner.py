@@ -6,7 +6,6 @@ The signals in STOP_REASONS stop it early. With the argument `check`, it only va
 import asyncio
 import ctypes
 import json
-import math
 import os
 import signal
 import subprocess
@@ -31,6 +30,7 @@ from regent_jupyter.packages.jupyter import find_data
 from . import files
 from .client import LoggingClient
 from .ending import (
+    BackgroundError,
     CellError,
     CleanExit,
     cell_number,
@@ -38,7 +38,8 @@ from .ending import (
     describe_error,
     describe_place,
     expects_errors,
-    printed_failures,
+    failed_processes,
+    is_expected,
     reason_for,
     shorten,
     with_note,
@@ -54,8 +55,6 @@ MOUNT_TIMEOUT_S = 30
 CONVERSION_TIMEOUT_S = 300
 # How long threads may outlast the last cell. Some never end, such as those of a server.
 THREAD_WAIT_S = 60
-# Time for a kernel with such a thread to be killed.
-SHUTDOWN_S = 10
 MAX_WARNINGS = 3
 STOP_REASONS = {signal.SIGUSR1: "it was cancelled", signal.SIGUSR2: "it exceeded its timeout"}
 
@@ -79,7 +78,8 @@ def prepare(order: Json) -> tuple[NotebookNode, str, list[str]]:
         language = KernelSpecManager().get_kernel_spec(kernel).language
     except NoSuchKernel as error:
         raise JobError(f'the kernel "{kernel}" is not installed') from error
-    return notebook, kernel, inject(notebook, order["parameters"], language, is_legacy_order(order))
+    folder = (notebook_root() / order["notebook"]).parent
+    return notebook, kernel, inject(notebook, order["parameters"], language, folder, is_legacy_order(order))
 
 
 def _load_converter() -> None:
@@ -98,9 +98,6 @@ class Execution(LoggingClient):
         super().__init__(notebook, kernel)
         self.on_cell_start = self._resolve_parameters
         self._order = order
-        # What succeeded in 0.6.0 only gives a warning until the job is edited.
-        self._is_strict = order.get("failsOnErrorOutput", False)
-        self._deadline = time.monotonic() + order.get("timeoutMs", math.inf) / 1000
         self._warnings: list[str] = []
         # The files that were open for writing when background work was given up.
         self._unfinished: set[str] = set()
@@ -138,11 +135,8 @@ class Execution(LoggingClient):
     def _check_shown_errors(self) -> None:
         """`%run`, widgets and formatters show an exception, but let their cell succeed."""
         for index, error in self._take_shown_errors()[:1]:
-            if self._is_strict:
-                self._index = index
-                raise CellError(self._describe(error, index))
-            notice = f"cell {cell_number(self.nb, index)} shows an error, which will fail the run once the job is edited"
-            self._warnings.append(f"{notice}: {self._describe(error, index)}")
+            self._index = index
+            raise CellError(self._describe(error, index))
 
     @override
     @asynccontextmanager
@@ -156,13 +150,22 @@ class Execution(LoggingClient):
             await self._finish()
 
     async def _finish(self) -> None:
-        left_s = math.inf if self._is_strict else max(0, self._deadline - time.monotonic() - SHUTDOWN_S) / 2
-        warnings = await self._await_background(min(THREAD_WAIT_S, left_s), limits_pools=not self._is_strict)
-        self._warnings[:0] = warnings
-        for process in psutil.Process().children(recursive=True) if warnings else []:
+        problems = await self._await_background(THREAD_WAIT_S)
+        for process in psutil.Process().children(recursive=True) if problems else []:
             with suppress(psutil.Error, OSError):
                 self._unfinished.update(file.path for file in process.open_files() if file.mode != "r")
+        failure = None
+        for problem in problems + failed_processes(self.nb):
+            is_allowed = is_expected(problem, self.nb)
+            if problem.is_own and not is_allowed and failure is None:
+                failure = problem
+            elif problem.kind == "killed" or not is_allowed:
+                place = "" if problem.cell is None else f"cell {cell_number(self.nb, problem.cell)}: "
+                self._warnings.append(place + problem.describe(THREAD_WAIT_S))
         self._check_shown_errors()
+        if failure:
+            self._index = self._index if failure.cell is None else failure.cell
+            raise BackgroundError(failure.describe(THREAD_WAIT_S))
 
     def _write(self, notebook: str, log: list[str]) -> None:
         if log:
@@ -212,6 +215,8 @@ class Execution(LoggingClient):
             return None, f"The notebook exited {describe_place(self.nb, self._index)}."
         except CellError as error:
             return str(error), ""
+        except BackgroundError as error:
+            return str(error), f"The run failed because of work that began {describe_place(self.nb, self._index)}: {error}"
         except JobError as error:
             return self._ended_by(str(error))
         except Exception as error:
@@ -243,7 +248,7 @@ class Execution(LoggingClient):
         error, note = execution.result() if execution.done() else self._ended_by(stopped.result())
         error = error and self._masker.text(error)
         cell = cell_number(self.nb, self._index) if error and self._index is not None else None
-        warnings = [shorten(self._masker.text(text)) for text in self._warnings + printed_failures(self.nb)]
+        warnings = [shorten(self._masker.text(text)) for text in self._warnings]
         remarks = {"warnings": warnings[:MAX_WARNINGS]} if warnings else {}
         outcome = {"error": error, "cell": cell, "hasEndedItself": execution.done(), **remarks}
         for process in psutil.Process().children(recursive=True):

@@ -27,6 +27,8 @@ _SHELL = "IPython.core.interactiveshell"
 PRIVATE = (
     Use("dashboards.handler", "tornado.web:RequestHandler", "_finished _new_cookie"),
     Use("jobs.background", "asyncio:Task", "_log_traceback"),
+    Use("jobs.background", "concurrent.futures:Future", "_exception"),
+    Use("jobs.background", "multiprocessing.pool:ApplyResult", "_error_callback _set"),
     Use("jobs.background", "sys", "_current_frames _getframe"),
     Use("jobs.background", "threading:Thread", "_args"),
     Use("kernels.server.kernels", "jupyter_client.ioloop.restarter:AsyncIOLoopKernelRestarter", "_pcallback _restarting"),
@@ -82,7 +84,13 @@ PATCHED_IF_INSTALLED = (
 ASSIGNED = (
     Use("data.terminals", "tornado.routing:Rule", "target"),
     Use("jobs.background", "asyncio:BaseEventLoop", "create_task"),
+    Use("jobs.background", "concurrent.futures:Executor", "map"),
     Use("jobs.background", "concurrent.futures:Future", "exception result set_exception"),
+    Use("jobs.background", "ipykernel.zmqshell", "system"),
+    Use("jobs.background", "multiprocessing.pool:ApplyResult", "get successful"),
+    Use("jobs.background", "multiprocessing.process:BaseProcess", "start"),
+    Use("jobs.background", "subprocess:Popen", "send_signal"),
+    Use("jobs.background", "threading", "excepthook"),
     Use("jobs.client", "nbclient:NotebookClient", "clear_before_next_output"),
     Use("jobs.runner", "nbclient:NotebookClient", "on_cell_start"),
     Use("kernels.server.connection", _CONNECTION, "channels"),
