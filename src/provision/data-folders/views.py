@@ -1,8 +1,9 @@
 """
 Mounts the containers' view of a data folder. A plain bind mount would give them the host's uid 1000, and every socket in the folder.
 
-A read-only folder on a local disk gets an idmapped mount. Any other gets a relay: bindfs, which runs as the folder's account. A socket in
-a relay is a different inode, without a listener, and aborting a relay frees the processes that wait for a hung file system.
+A folder on a local disk gets an idmapped mount, which shares the host's locks and page cache. Any other gets a relay: bindfs, which runs as
+the folder's account. Aborting a relay frees the processes that wait for a hung file system. A socket in a relay is a different inode,
+without a listener, so a writable folder also gets one if the host has a socket in it.
 """
 
 import os
@@ -16,6 +17,7 @@ from pathlib import Path
 from typing import Any
 
 import linux
+import locks
 
 # A DataFolder of folder.ts.
 Folder = dict[str, Any]
@@ -32,15 +34,26 @@ socket.send_fds(socket.socket(fileno=int(os.environ["_FUSE_COMMFD"])), [b"0"], [
 
 def mount_view(folder: Folder, source: int, types: list[str], target: str) -> subprocess.Popen[bytes] | None:
     """Mounts `source`, which has these types of file systems, on `target`. Returns the relay, if it needs one."""
-    if not folder["isWritable"] and all(map(LOCAL_TYPES.fullmatch, types)):
+    if all(map(LOCAL_TYPES.fullmatch, types)) and not exposes_socket(folder):
         # Which file systems have idmapped mounts depends on the kernel.
         with suppress(OSError):
             return _mount_idmapped(folder, source, target)
     return _mount_relay(folder, source, target)
 
 
+def exposes_socket(folder: Folder) -> bool:
+    """Returns whether an idmapped mount would let containers connect to a socket that a program of the host has bound in the folder."""
+    if not folder["isWritable"]:
+        return False
+    sockets = os.fsdecode(Path("/proc/net/unix").read_bytes())
+    return any(f" {path}/" in sockets for path in (folder["path"], folder["given"]))
+
+
 def _mount_idmapped(folder: Folder, source: int, target: str) -> None:
-    """Maps the user or the group, but never both: the kernel refuses to connect to a socket that has an unmapped id."""
+    if folder["isWritable"]:
+        # The kernel refuses to write to a file that has an unmapped id.
+        return linux.attach(linux.clone(source, linux.IDMAP, namespace=_account_namespace(folder)), target)
+    # This maps the user or the group, but never both: the kernel also refuses to connect to a socket that has an unmapped id.
     unused = f"{ID_COUNT - 1} {ID_COUNT - 1} 1"
     is_group = folder["uid"] == ANONYMOUS_ID
     maps = (unused, f"{folder['gid']} {CONTAINER_ID} 1") if is_group else (f"{folder['uid']} {CONTAINER_ID} 1", unused)
@@ -54,6 +67,10 @@ def _swapping_map(own: int) -> str:
     return "".join(f"{start} {swapped.get(start, start)} {end - start}\n" for start, end in pairwise(starts))
 
 
+def _account_namespace(folder: Folder) -> int:
+    return linux.user_namespace(_swapping_map(folder["uid"]), _swapping_map(folder["gid"]))
+
+
 def _mount_relay(folder: Folder, source: int, target: str) -> subprocess.Popen[bytes]:
     if (bindfs := shutil.which("bindfs")) is None:
         raise OSError(0, "the package bindfs is not installed")
@@ -61,13 +78,17 @@ def _mount_relay(folder: Folder, source: int, target: str) -> subprocess.Popen[b
     read_only = 0 if folder["isWritable"] else linux.RDONLY
     # bindfs works with paths, so it would leave the folder if a subfolder were replaced by a link.
     tree = linux.clone(source, read_only | linux.NOSYMFOLLOW)
-    namespace = linux.user_namespace(_swapping_map(folder["uid"]), _swapping_map(folder["gid"]))
+    namespace = _account_namespace(folder)
+    arguments = ["-f", "--multithreaded", "-oauto_cache" + (",big_writes" if is_libfuse_2 else "")]
+    if not read_only:
+        # A program that has got a lock must read what its last holder has written.
+        arguments += ["--enable-lock-forwarding", "-oattr_timeout=0"]
     with open("/dev/fuse", "r+b", buffering=0) as connection:
         # The host checks every access of bindfs. Only with a second check by mode can access(2) tell whether a file is writable.
         options = f"fd={connection.fileno()},rootmode=40000,user_id=0,group_id=0,allow_other{'' if read_only else ',default_permissions'}"
         linux.call("mount", "regent", target, RELAY_TYPE, read_only | linux.NOSUID | linux.NODEV, options)
         return subprocess.Popen(
-            [bindfs, "-f", "--multithreaded", "-oauto_cache" + (",big_writes" if is_libfuse_2 else ""), "/dev/source", "/dev/unused"],
+            [bindfs, *arguments, "/dev/source", "/dev/unused"],
             stdin=connection,
             env={"PATH": "/dev"},
             preexec_fn=lambda: _confine_relay(tree, namespace),
@@ -99,6 +120,7 @@ def _confine_relay(tree: int, namespace: int) -> None:
     os.setgid(CONTAINER_ID)
     os.setuid(CONTAINER_ID)
     linux.call("prctl", linux.PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0)
+    locks.refuse_unsupported()
     linux.die_with_parent()
 
 

@@ -8,7 +8,7 @@ from contextlib import suppress
 from pathlib import Path
 
 import linux
-from views import Folder, mount_view
+from views import Folder, exposes_socket, mount_view
 
 PROBE_INTERVAL_S, STALLED_S = 1, 5
 NETWORK_TYPES = ("nfs", "nfs4", "cifs", "smb3")
@@ -92,6 +92,8 @@ def serve(folder: Folder, target: str) -> Iterator[str]:
     device = os.stat(target).st_dev
     waiting: dict[str, float] = {}
     while True:
+        if relay is None and exposes_socket(folder):
+            raise UnavailableError("has gained a socket, and is being mounted again")
         present, automatic = _submounts(folder)
         # The view does not follow the host's mounts, so it shows whatever was at these paths before.
         gained = {path for path, mount in present.items() if path not in shown or shown[path].device != mount.device}

@@ -6,6 +6,7 @@ import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
+import { DatabaseSync } from 'node:sqlite';
 import { afterEach, beforeEach, test } from 'node:test';
 import { readSettings } from '../../../src/domain/settings.ts';
 import { dataProblems, dataProgram, isSettled, recordedFolders, recordFile } from '../../../src/provision/data-folders/folder.ts';
@@ -26,6 +27,7 @@ const view = (path = ''): string => join(work, 'run/server/data', work, path);
 const sh = (script: string): Promise<string> => command('sh', ['-ec', `umask 022; cd ${work}; ${script}`]);
 const asUser = (script: string, folder = view()): Promise<string> =>
   command('setpriv', ['--reuid=1000', '--regid=1000', '--clear-groups', 'sh', '-ec', `cd ${folder}; ${script}`]);
+const python = (code: string): string => `/usr/bin/python3 -c '${code}'`;
 const reported = (pattern: RegExp) => until(`the service reports ${pattern}`, () => pattern.test(dataProblems(home()).join('\n')), 45_000);
 
 beforeEach(async () => {
@@ -93,7 +95,7 @@ test("the folder's account applies, and never the host's uid 1000 or root", asyn
   assert.equal(await asUser('echo $(grep -ls x */*)'), `${readable}\n`);
   assert.notEqual(mounts().find(({ path }) => path === view('roots'))?.type, 'fuse.regent-data');
   await assert.rejects(asUser('echo y > roots/all'), /Read-only/);
-  await assert.rejects(sh(`cat ${view('out/0:0')}`), /Permission denied/);
+  for (const ids of ['0:0', '1000:1000']) await assert.rejects(asUser(`echo y > out/${ids}`), /Permission denied/);
   await asUser('echo new > out/new; mkdir out/sub; mv out/new out/sub; ln -s sub/new out/link; cat out/link');
   assert.equal(await sh('stat -c %u:%g out/sub/new; cat out/link'), '41234:41235\nnew\n');
   await sh('echo old > out/sub/new');
@@ -102,6 +104,13 @@ test("the folder's account applies, and never the host's uid 1000 or root", asyn
   await show('out');
   await assert.rejects(asUser('mkdir out/other'), /Read-only/);
   await assert.rejects(asUser('ls roots'), /Permission denied/);
+});
+
+test("on a network mount, not even a container's root has more than the folder's account", async () => {
+  mocks = [join(import.meta.dirname, 'mock_network_mounts.py')];
+  await sh('mkdir out; mount -t tmpfs -o uid=41234 nas:/out out; echo x > out/private; chmod 660 out/private');
+  await show('out:rw');
+  await assert.rejects(sh(`cat ${view('out/private')}`), /Permission denied/);
 });
 
 test('no socket can be reached, although the same user reaches it on the host', async () => {
@@ -115,6 +124,45 @@ test('no socket can be reached, although the same user reaches it on the host', 
     await asUser(connect, work);
     await assert.rejects(asUser(connect), /PermissionError|ConnectionRefusedError/);
   }
+});
+
+test('a socket that appears later in a writable folder becomes unreachable', async () => {
+  await sh('mkdir rw; chown 1000:1000 rw');
+  await show('rw:rw');
+  await using _server = createServer((socket) => socket.destroy()).listen({ path: join(work, 'rw/socket'), writableAll: true });
+  const connect = python('import socket; socket.socket(socket.AF_UNIX).connect("rw/socket")');
+  await until('it is refused', async () => (await asUser(connect).catch(String)).includes('ConnectionRefusedError'), 20_000, 200);
+});
+
+const insertRow = (folder: string, timeoutSeconds: number): string =>
+  python(`import sqlite3; db = sqlite3.connect("${folder}/a.db", ${timeoutSeconds}); db.execute("insert into t values (2)"); db.commit()`);
+
+test("a notebook waits for the host's SQLite lock in a writable folder, and no row is lost", ci, async () => {
+  await sh('mkdir delete wal; touch delete/a.db wal/a.db; chown -R 41234:41234 delete wal');
+  await show('delete:rw', 'wal:rw');
+  for (const mode of ['delete', 'wal']) {
+    using host = new DatabaseSync(join(work, mode, 'a.db'));
+    host.exec(`pragma journal_mode = ${mode}; create table t (n); begin exclusive; insert into t values (1)`);
+    await assert.rejects(asUser(insertRow(mode, 0.2)), /database is locked/);
+    const waiting = asUser(insertRow(mode, 20));
+    host.exec('commit');
+    await waiting;
+    assert.equal(host.prepare('select group_concat(n) as rows from t').get()?.['rows'], '1,2');
+  }
+});
+
+test('on a writable network mount, a lock either excludes the host or fails', ci, async () => {
+  mocks = [join(import.meta.dirname, 'mock_network_mounts.py')];
+  await sh('mkdir rw ro; mount -t tmpfs nas:/rw rw; mount -t tmpfs nas:/ro ro');
+  await sh(`for each in rw ro; do (cd $each; ${python('import sqlite3; sqlite3.connect("a.db").execute("create table t (n)")')}); done`);
+  await sh('echo 1 > rw/count; chown -R 41234:41234 rw');
+  await show('rw:rw', 'ro');
+  await assert.rejects(asUser(insertRow('rw', 5)), /disk I\/O error/);
+  await assert.rejects(asUser('flock rw/count true'), /not supported/);
+  assert.equal(await sh(`flock rw/count flock -n ${view('rw/count')} echo granted || echo refused`), 'refused\n');
+  assert.equal(await sh(`flock -n ${view('rw/count')} flock -n rw/count echo granted || echo refused`), 'refused\n');
+  assert.equal(await sh(`cat ${view('rw/count')}; echo 2 > rw/count; cat ${view('rw/count')}`), '1\n2\n');
+  assert.equal(await asUser(python('import sqlite3; print(*sqlite3.connect("ro/a.db").execute("select count(*) from t"))')), '(0,)\n');
 });
 
 test('a subfolder that becomes a link while it is open does not lead out of the folder', async () => {
