@@ -98,9 +98,9 @@ ThreadPoolExecutor().submit(lambda: time.sleep(4) or pd.Series([7]).to_csv("销�
   const downloaded = page.waitForEvent('popup').then((tab) => tab.waitForEvent('download'));
   const [download] = await Promise.all([Promise.any([downloaded, page.waitForEvent('download')]), page.getByText('All figures').click()]);
   assert.deepEqual([download.suggestedFilename(), readFileSync(await download.path(), 'utf8')], ['销售.csv', ',0\n0,7\n']);
-  assert.equal(
-    await page.locator('main svg a', { hasText: 'Drawn link' }).getAttribute('xlink:href'),
-    `/reports/job/${run.number}?file=/files/销售.csv`,
+  assert.match(
+    (await page.locator('main svg a', { hasText: 'Drawn link' }).getAttribute('xlink:href')) ?? '',
+    new RegExp(String.raw`^/reports/job/${run.number}-\w{8}\?file=/files/销售\.csv$`),
   );
   const [note] = await Promise.all([page.waitForEvent('popup'), page.getByRole('link', { name: 'Note', exact: true }).click()]);
   await note.getByText('kept note').waitFor();
@@ -110,9 +110,11 @@ ThreadPoolExecutor().submit(lambda: time.sleep(4) or pd.Series([7]).to_csv("销�
   await regent('backup');
   const dump = 'restic --no-cache -r "$1" -p "$2" dump --path /files.tar latest /files.tar | tar -xO "./$3"';
   assert.match(await command('sh', ['-c', dump, 'sh', repository, passwordFile, kept], { timeoutMs: 120_000 }), /,0\n0,7\n/);
-  const later = await runJob(code('import threading; threading.Thread(target=lambda: 1 / 0).start()'));
+  const failed = await runJob(code('import threading; threading.Thread(target=lambda: 1 / 0).start()'));
+  assert.match(failed.run.reason ?? '', /^cell 1: a thread failed: ZeroDivisionError/);
+  const later = await runJob(code('!python -c "1 / 0" || true'));
   assert.equal(later.run.status, 'succeeded');
-  assert.match(await regent('jobs show', 'job'), /warning: a thread failed in cell 1: ZeroDivisionError/);
+  assert.match(await regent('jobs show', 'job'), /warning: cell 1: a shell command printed an exception: ZeroDivisionError/);
   await page.reload();
   await page.getByText('This run has a warning').waitFor();
   await until('the copy is deleted', async () => !(await shell('ls /shared/.jupyter/jobs/runs')).includes(basename(kept)), 30_000);

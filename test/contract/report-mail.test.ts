@@ -65,7 +65,7 @@ test('a report is mailed once, even while the ledger cannot record that', async 
     attachments: [file],
   } = scene.smtp.mails[0] ?? assert.fail();
   assert.deepEqual([subject, file?.filename], ['[demo] Report "sales" for 2027-01-02 17:56 (Europe/Berlin)', 'sales-2027-01-02.html']);
-  assert.match(text, /https:\/\/example.org\/reports\/sales\/1\s*$/);
+  assert.match(text, /https:\/\/example.org\/reports\/sales\/1-\w{8}\s*$/);
   assert.equal(Buffer.from(file?.content as ArrayBuffer).toString(), html);
 });
 

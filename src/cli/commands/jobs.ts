@@ -6,7 +6,7 @@ import { jobRoutes, type DescribedJob } from '../../api/routes/jobs.ts';
 import type { Infer } from '../../api/schema.ts';
 import type { Options } from '../../config/options.ts';
 import { RegentError, UsageError, errorMessageOf } from '../../domain/errors.ts';
-import { isFailure } from '../../domain/jobs/health.ts';
+import { isFailure, runLinkOf } from '../../domain/jobs/health.ts';
 import { defaultRetryDelayMs, formatInstant, isActive, jobLimits, type Job, type JobRun } from '../../domain/jobs/job.ts';
 import { durationMs } from '../../domain/settings/units.ts';
 import { periodAt } from '../../domain/time-zone.ts';
@@ -229,14 +229,15 @@ export const run: Command = async (options, output, [job = '']) => {
     printResult(verbatim(output), queued, `Run ${queued.run.number} of "${job}" is ${queued.run.status}.`);
     return 0;
   }
-  const reportUrl = (await api.call(jobRoutes.show, { job }).catch(() => null))?.job.reportUrl;
+  const shown = (await api.call(jobRoutes.show, { job }).catch(() => null))?.job;
   for (let { number } = queued.run; ;) {
     const log = await printLog(api, output, { job, run: number }, true);
     const { requestId, attempt, status, result } = log.run;
     const runs = isFailure(log.run) ? (await api.call(jobRoutes.show, { job })).job.runs : [];
     const retry = runs.find((each) => each.requestId === requestId && each.attempt > attempt);
     if (retry === undefined) {
-      const links = result === null ? [] : [`Result: ${result}`, ...(reportUrl === undefined ? [] : [`Report: ${reportUrl}/${number}`])];
+      const report = shown?.reportUrl === undefined ? [] : [`Report: ${shown.reportUrl}/${runLinkOf(shown, number)}`];
+      const links = result === null ? [] : [`Result: ${result}`, ...report];
       printResult(verbatim(output), log, [`"${job}" ${describeRun(log.run)}`, ...links].join('\n'));
       return status === 'succeeded' ? 0 : 1;
     }

@@ -3,7 +3,7 @@ import { createHash, randomUUID } from 'node:crypto';
 import type { Destination } from '../../adapters/notify/destinations.ts';
 import type { send as sendLetter } from '../../adapters/notify/send.ts';
 import { lineOf, type MailedReport } from '../../adapters/ssh/jobs.ts';
-import { reportPathOf } from '../../domain/jobs/health.ts';
+import { reportPathOf, runLinkOf } from '../../domain/jobs/health.ts';
 import { formatInstant, type Job, type JobRun } from '../../domain/jobs/job.ts';
 import type { Delivery, SendFailure } from '../../domain/notifications/outbox.ts';
 import type { Letter } from '../../domain/notifications/render.ts';
@@ -42,7 +42,8 @@ function deliveryOf(job: Job, run: JobRun, to: string): Delivery {
   const { number, key, endedMs } = run;
   const hasWarning = run.warnings?.some((text) => !text.startsWith(notMailed)) ?? false;
   const title = `Report "${job.name}" for ${localTimeOf(job, run)} (${job.timezone})${hasWarning ? ', with a warning' : ''}`;
-  const notices = [{ code: 'job.report', title, ...(hasWarning && { detail: caution }), path: `${reportPathOf(job)}/${number}` }];
+  const path = `${reportPathOf(job)}/${runLinkOf(job, number)}`;
+  const notices = [{ code: 'job.report', title, ...(hasWarning && { detail: caution }), path }];
   const id = createHash('sha256').update(`${key} ${to}`).digest('hex').slice(0, 32);
   return {
     destination: `report to ${to}`,

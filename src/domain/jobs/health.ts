@@ -41,3 +41,6 @@ export function currentReportOf(runs: readonly JobRun[]): JobRun | undefined {
 
 /** Returns the stable address of a job's report, relative to Jupyter's base URL. */
 export const reportPathOf = ({ name }: Pick<Job, 'name'>): string => `reports/${encodeURIComponent(name)}`;
+
+/** Returns what follows that address in the link of one run. The end of the id keeps the link from leading to a later job of this name. */
+export const runLinkOf = ({ id }: Pick<Job, 'id'>, number: number): string => `${number}-${id.slice(-8)}`;

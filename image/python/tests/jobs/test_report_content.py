@@ -3,12 +3,14 @@
 import re
 from base64 import b64decode
 
+import ipywidgets
 import pytest
 from bs4 import BeautifulSoup
 from nbformat import v4
 
 from regent_jupyter.jobs import files
 from regent_jupyter.reports import convert, links, readers
+from regent_jupyter.reports.outputs import WIDGET_STATE, WIDGET_VIEW
 
 
 def report(root, *cells):
@@ -23,6 +25,22 @@ def test_tagged_parts_are_left_out(root):
     note = v4.new_markdown_cell("d_source", metadata={"tags": ["remove_cell"]})
     html = report(root, cell("a", "remove-cell"), cell("b", "remove-output"), cell("c", "remove-input"), note)
     assert [text for name in "abcd" for text in (f"{name}_source", f"{name}_printed") if text in html] == ["b_source", "c_printed"]
+
+
+def test_a_report_has_only_the_data_of_the_widgets_that_it_shows(root):
+    def view(widget):
+        return v4.new_output("display_data", {WIDGET_VIEW: {"model_id": widget.model_id}})
+
+    names = ("removed", "no_output", "never_shown", "child", "in_output")
+    removed, no_output, never_shown, child, in_output = (ipywidgets.Text(f"{name}_data") for name in names)
+    box = ipywidgets.VBox([child, ipywidgets.Output(outputs=(view(in_output),))])
+    kept, dropped = (ipywidgets.jslink((child, "disabled"), (other, "disabled")) for other in (in_output, never_shown))
+    shown = ((removed, ["remove-cell"]), (no_output, ["remove-output"]), (box, []))
+    cells = [v4.new_code_cell("", outputs=[view(widget)], metadata={"tags": tags}) for widget, tags in shown]
+    result = v4.new_notebook(cells=cells, metadata={"widgets": {WIDGET_STATE: ipywidgets.Widget.get_manager_state()}})
+    copy = readers.without_code(convert.to_html(result, "job", root, []))
+    assert [name for name in names if f"{name}_data" in copy] == ["child", "in_output"]
+    assert [f'"{each.model_id}"' in copy for each in (child.layout, kept, dropped)] == [True, True, False]
 
 
 def test_the_copy_for_readers_has_neither_code_nor_warnings(root):

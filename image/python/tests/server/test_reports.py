@@ -77,6 +77,26 @@ async def test_the_stable_url_has_the_newest_success_and_notes_what_followed(get
     assert b"A run is overdue" in body
 
 
+async def test_an_ad_hoc_report_does_not_call_an_earlier_failure_later(get, commit):
+    commit("failed", "succeeded")
+    failed, ad_hoc = files.read_ledger()["jobs"][0]["runs"]
+    commit(runs=[failed, ad_hoc | {"isAdHoc": True, "dueMs": 0}])
+    body = (await get("reports/销售/2")).body
+    assert (b"An earlier run failed" in body, b"A later" in body) == (True, False)
+    assert b"no successful run yet, apart from ad hoc runs" in (await get("reports/销售")).body
+
+
+async def test_the_link_of_a_removed_job_does_not_lead_to_another_job_of_its_name(get, commit, jp_root_dir):
+    commit("succeeded", id="the-new-job-1234")
+    assert b'/1-job-1234"' in (await get("reports/销售")).body
+    assert [(await get(f"reports/销售/{link}")).code for link in ("1-job-1234", "1", "1-removed", "1-")] == [200, 200, 404, 404]
+    assert b"belongs to an earlier job" in (await get("reports/销售/1-removed", file="a.csv")).body
+    (jp_root_dir / "job-results/销售").mkdir(parents=True)
+    (jp_root_dir / "job-results/销售/2026-01-01T060000Z-1.ipynb").touch()
+    assert b"this link is ambiguous" in (await get("reports/销售/1")).body
+    assert (await get("reports/销售/1-job-1234")).body.endswith(b"body 1")
+
+
 async def test_a_missing_foreign_or_hidden_report_is_not_served(get, commit, jp_root_dir):
     commit("succeeded", "succeeded", "succeeded")
     (jp_root_dir / "results/3.html").unlink()

@@ -23,7 +23,8 @@ from regent_jupyter.jobs.files import REPORT_START
 
 from . import TEMPLATES
 from .links import local_link, visible_file
-from .outputs import BOKEH_LOADER, WIDGET_VIEW, Scripts, data_url
+from .outputs import BOKEH_LOADER, Scripts, data_url
+from .widgets import keep_shown_models
 
 MAX_EMBEDDED_BYTES = 32 << 20
 # nbconvert normalizes the quotes of attributes.
@@ -116,8 +117,7 @@ def _remove_tagged(notebook: NotebookNode) -> None:
             cell.metadata["transient"] = {"remove_source": True}
         if tags & {"remove-cell", "remove-output"} and "outputs" in cell:
             cell.outputs = [output for output in cell.outputs if BOKEH_LOADER in output.get("data", {})]
-    if not any(WIDGET_VIEW in output.get("data", {}) for cell in notebook.cells for output in cell.get("outputs", [])):
-        notebook.metadata.pop("widgets", None)
+    keep_shown_models(notebook)
 
 
 def to_html(result: NotebookNode, title: str, folder: Path, module_path: list[str]) -> str:

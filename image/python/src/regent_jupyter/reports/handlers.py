@@ -113,8 +113,20 @@ class ReportsHandler(JupyterHandler):
             self.log.warning("Cannot read the reports: %r", error)
             raise self._refusal(503, "The reports cannot be read at the moment. Try again in a minute.") from error
 
-    async def _show(self, job: Json, number: str | None) -> None:
+    def _has_namesake(self, job: Json, run: Json) -> bool:
+        """Returns whether an earlier job of this name has left a result with this run's number."""
+        root = Path(self.contents_manager.root_dir)
+        results = (root / "job-results" / job["name"]).glob(f"*Z-{run['number']}.ipynb")
+        return any(str(each.relative_to(root)) != run["result"] for each in results)
+
+    async def _show(self, job: Json, link_name: str | None) -> None:
+        number = link_name and link_name.partition("-")[0]
+        if link_name not in (number, history.link_name({"number": number}, job)):
+            raise self._refusal(404, f'This link belongs to an earlier job "{job["name"]}", which has been renamed or removed.')
         runs = history.successes(job) if number is None else [run for run in job["runs"] if str(run["number"]) == number]
+        if runs and link_name == str(runs[0]["number"]) and await _on_share(self._has_namesake, job, runs[0]):
+            message = f'Both the job "{job["name"]}" and an earlier job of that name had a run {number}, so this link is ambiguous.'
+            raise self._refusal(404, message)
         if number is not None and not runs:
             raise self._refusal(404, f'The job "{job["name"]}" has no run {number}. It keeps only its recent runs.')
         if "open" in self.request.query_arguments and runs and runs[0]["result"]:

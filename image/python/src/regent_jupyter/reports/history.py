@@ -19,6 +19,11 @@ def format_time(at_ms: int, job: Json) -> str:
     return f"{datetime.fromtimestamp(at_ms / 1000, zone):%a %-d %b %Y, %H:%M %Z}"
 
 
+def link_name(run: Json, job: Json) -> str:
+    """Returns the last part of a run's address, as src/domain/jobs/health.ts does."""
+    return f"{run['number']}-{job['id'][-8:]}"
+
+
 def time_of(run: Json, job: Json) -> str:
     return format_time(run["startedMs"] or run["lastDueMs"], job)
 
@@ -28,6 +33,10 @@ def successes(job: Json) -> list[Json]:
     good = [run for run in reversed(job["runs"]) if run["status"] == "succeeded" and not run.get("isAdHoc")]
     # A retry does not replace the report of a later due time.
     return [run for run in good if run.get("attempt", 1) == 1 or all(other["dueMs"] <= run["dueMs"] for other in good)]
+
+
+def has_ad_hoc_success(job: Json) -> bool:
+    return any(run["status"] == "succeeded" and run.get("isAdHoc") for run in job["runs"])
 
 
 def problem_of(job: Json) -> Json | None:
