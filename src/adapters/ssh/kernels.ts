@@ -1,6 +1,6 @@
 /** Commands for a container's kernel supervisor. The notebook user controls its output. */
 import { RegentError } from '../../domain/errors.ts';
-import type { SavedKernels, UnsavedVariable, Work } from '../../domain/jupyter/kernels.ts';
+import { vsCodeSuffix, type SavedKernels, type UnsavedVariable, type Work } from '../../domain/jupyter/kernels.ts';
 import type { Node, NodeShell } from '../../ports/node-shell.ts';
 import { printable } from './output.ts';
 import type { ConnectionPool } from './pool.ts';
@@ -19,6 +19,12 @@ function entriesOf(list: unknown): readonly (Entry & { readonly id: string })[] 
     .slice(0, maxKernels);
 }
 
+/** Shortens a path. The UUIDs at the end of a path from VS Code do not count, because messages omit them. */
+function notebookLabel(path: string): string {
+  const suffix = vsCodeSuffix.exec(path)?.[0] ?? '';
+  return printable(path.slice(0, path.length - suffix.length)) + suffix;
+}
+
 /** `null` if the text is not a list of kernels. */
 export function parseKernels(text: string): readonly Work[] | null {
   try {
@@ -28,7 +34,7 @@ export function parseKernels(text: string): readonly Work[] | null {
     const ordered = listed.length > maxKernels ? listed.toSorted((a, b) => isAwaited(b) - isAwaited(a)) : listed;
     return entriesOf(ordered).map(({ id, notebook, busy, isProgram, isUnsavable }) => ({
       id,
-      notebook: typeof notebook === 'string' && notebook !== '' ? printable(notebook) : null,
+      notebook: typeof notebook === 'string' && notebook !== '' ? notebookLabel(notebook) : null,
       busy: busy === true,
       ...(isProgram === true && { isProgram }),
       ...(isUnsavable === true && { isUnsavable }),

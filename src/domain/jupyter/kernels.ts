@@ -92,8 +92,11 @@ export const removalCost = (work: readonly Work[]): number => (awaitedWork(work)
 export const describeWaiting = (timeoutSeconds: number | null): string =>
   timeoutSeconds === null ? 'waiting' : `waiting up to ${timeoutSeconds} s`;
 
-/** Shortens a label for a message. VS Code gives a local notebook's session a path with two UUIDs. */
-export const describeKernel = (label: string): string => label.replace(/-jvsc-[0-9a-f-]{36,73}\.ipynb$/, '.ipynb (VS Code)');
+/** VS Code gives a local notebook's session a path with two UUIDs. */
+export const vsCodeSuffix = /-jvsc-[0-9a-f-]{36,73}\.ipynb$/;
+
+/** Shortens a label for a message. */
+export const describeKernel = (label: string): string => label.replace(vsCodeSuffix, '.ipynb (VS Code)');
 
 export const describeKernels = (labels: readonly string[]): string => labels.map(describeKernel).join(', ');
 

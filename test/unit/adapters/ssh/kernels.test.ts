@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { jupyterCommands } from '../../../../src/adapters/ssh/jupyter.ts';
 import { kernelCommands, parseKernels } from '../../../../src/adapters/ssh/kernels.ts';
-import { lacksSpace } from '../../../../src/domain/jupyter/kernels.ts';
+import { describeKernel, lacksSpace } from '../../../../src/domain/jupyter/kernels.ts';
 import { node, scriptedPool, signal } from './scripted-pool.ts';
 
 test('a list of kernels is made printable, and malformed entries are left out', () => {
@@ -17,6 +17,12 @@ test('a list of kernels is made printable, and malformed entries are left out', 
     { id: 'a', notebook: 'x?[2J.ipynb', busy: true },
     { id: 'b', notebook: null, busy: false },
   ]);
+});
+
+test("a notebook of VS Code keeps its name, although its path's UUIDs exceed the length of a label", () => {
+  const id = '5f0c2c0e-3f0e-4c57-9a35-0b8f0a3c1d11';
+  const [kernel] = parseKernels(JSON.stringify({ kernels: [{ id: 'a', notebook: `sales-jvsc-${id}-${id}.ipynb` }] })) ?? [];
+  assert.equal(describeKernel(kernel?.notebook ?? ''), 'sales.ipynb (VS Code)');
 });
 
 test('anything but a list is refused, and a huge one is truncated', () => {
