@@ -5,6 +5,8 @@ interface Variables {
   readonly cell: number | null;
   /** Reasons by variable name; `*` stands for all variables. */
   readonly problems: Readonly<Record<string, string>>;
+  /** In bytes. */
+  readonly size: number | null;
 }
 
 export interface Status {
@@ -90,12 +92,13 @@ function clusterSection(status: Status): Section {
 
 function variablesSection(variables: Variables | null, isPython: boolean): Section {
   if (variables === null) return { label: 'Variables unknown', level: 'warning', details: ['The checkpoint cannot be read.'] };
-  const { state, cell, problems } = variables;
+  const { state, cell, problems, size } = variables;
+  const room = size ? [`The saved variables take ${size < 2 ** 20 ? 'less than 1' : Math.round(size / 2 ** 20)} MiB.`] : [];
   const reasons = Object.entries(problems).map(([name, reason]) => (name === '*' ? reason : `${name}: ${reason}`));
   switch (state) {
     case 'off': {
       const advice = isPython
-        ? 'Run "%load_ext regent" to save them after every cell, so that they survive the loss of its container.'
+        ? 'Run "%load_ext regent" to save them after every cell, so that they survive a crash or a failover.'
         : 'Only Python kernels can save them.';
       return { label: 'Variables in memory', level: 'neutral', details: ['As in any Jupyter, they last as long as the kernel.', advice] };
     }
@@ -105,10 +108,10 @@ function variablesSection(variables: Variables | null, isPython: boolean): Secti
       return {
         label: 'Variables saved',
         level: 'good',
-        details: [`As of the end of ${cell === null ? 'the last cell' : `cell [${cell}]`}.`],
+        details: [`As of the end of ${cell === null ? 'the last cell' : `cell [${cell}]`}.`, ...room],
       };
     case 'partial':
-      return { label: 'Variables partly saved', level: 'warning', details: ['These are lost if the container dies:', ...reasons] };
+      return { label: 'Variables partly saved', level: 'warning', details: ['These are lost if the kernel dies:', ...reasons, ...room] };
     case 'failed':
       return {
         label: 'Saving variables failed',

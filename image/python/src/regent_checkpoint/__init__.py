@@ -1,9 +1,9 @@
 """
 Checkpoints of a kernel's variables.
 
-Before a cell returns, the kernel writes a small *head* that says which names the cell may have changed. Threads of the kernel then pickle
-the values (capture.py) and write a *snapshot* (writer.py). A restore compares the two, and withholds every value that may be older than
-the last finished cell.
+After a cell, threads of the kernel pickle the values (capture.py) and write a *snapshot* (writer.py). Before the cell returns, the kernel
+writes a small *head* that says which names it may have changed (changes.py). A restore compares the two, and withholds every value that
+may be older than the last finished cell. Unless someone has asked for the save, it runs no unknown code (hooks.py).
 
 Stored pickles name the `make_*` and `set_*` functions of this package, so their names and signatures are part of the stored format.
 The package also runs in users' own environments, so it is limited to Python 3.10. upstream.py lists the internals of other packages that

@@ -1,5 +1,6 @@
 """One save. A thread collects the pickled variables into batches, and another writes these, also while later cells run."""
 
+import math
 import queue
 import threading
 import time
@@ -9,7 +10,7 @@ from dataclasses import dataclass
 
 from . import memory
 from .capture import IDLE_DELAY_S, SLOW_S, Capture, Rules
-from .drafts import COPY_BYTES, Batch, Draft
+from .drafts import COPY_BYTES, LARGE_BYTES, Batch, Draft
 from .headroom import release_free_memory
 from .progress import CrashMarker
 from .records import EVERYTHING, Head, Snapshot, describe, reachable
@@ -18,9 +19,10 @@ from .task import Abandoned, Stage, Task
 from .threads import mute_threads, start_thread
 from .writer import Writer
 
-LARGE_BYTES = 2 << 20
 # The end of the next cell supersedes a save. So a large one waits until the kernel is idle, or that cell turns out to be long.
 BUSY_DELAY_S = 10
+# The next of several queued cells starts within this time.
+GAP_S = 0.2
 # For this long, an urgent save commits before every variable that could crash it. Later it commits at most once per interval.
 CAREFUL_S, COMMIT_INTERVAL_S = 10, 1
 
@@ -49,8 +51,8 @@ class Attempt:
         self.job = job
         self.capture = Capture(variables, job.rules, self._prepare, store.write_chunk)
         self.drafts: dict[str, Draft] = {}
-        self.is_cancelled = False
-        # Set when all variables that a cell waits for are pickled, and when these are written.
+        self._cancelled = threading.Event()
+        # Set when all variables that a cell waits for are pickled, and when the small ones of these are written.
         self.pickled, self.settled = threading.Event(), threading.Event()
         self.finished = threading.Event()
         self._store, self._marker = store, CrashMarker(store)
@@ -63,13 +65,21 @@ class Attempt:
         self._awaited: Batch | None = None
 
     @property
+    def is_cancelled(self) -> bool:
+        return self._cancelled.is_set()
+
+    @property
     def is_large(self) -> bool:
         return sum(batch.size for batch in self._batches) > LARGE_BYTES
 
     @property
+    def small(self) -> set[str]:
+        return {name for batch in list(self._batches) for name in batch.small}
+
+    @property
     def is_costly(self) -> bool:
         """Whether it holds a variable that the next save may have no time to pickle."""
-        return any(self.capture.seconds[name] > SLOW_S for name in list(self.drafts))
+        return any(self.capture.costs[name] > SLOW_S for name in list(self.drafts))
 
     @property
     def progressed_at(self) -> float:
@@ -106,8 +116,12 @@ class Attempt:
             self.seal()
         self._drop_large(lambda batch: is_tight or not batch.is_detached)
 
+    def yield_to_inert_cell(self, is_running: bool) -> None:
+        idle_at = math.inf if is_running else max(self._started_at + IDLE_DELAY_S, time.monotonic() + GAP_S)
+        self.capture.idle_at = min(idle_at, self._started_at + BUSY_DELAY_S)
+
     def cancel(self) -> None:
-        self.is_cancelled = True
+        self._cancelled.set()
         self.seal()
         self._drop_large(lambda _: True)
 
@@ -181,7 +195,6 @@ class Attempt:
 
     def _write(self) -> None:
         try:
-            self._store.sync_head()
             for predecessor in self.job.predecessors:
                 while not predecessor.wait(memory.POLL_S):
                     self._check()
@@ -205,10 +218,8 @@ class Attempt:
         writer = None
         while True:
             batch = self._queue.get()
-            if self.job.may_defer and batch.size > LARGE_BYTES:
-                self._defer()
             self._check()
-            writer = writer or Writer(self._store, self.job.head, self.job.is_urgent, self._tick, self.job.on_commit)
+            writer = writer or Writer(self._store, self.job.head, self.job.is_urgent, self._tick, self.job.on_commit, self._defer)
             writer.write(batch)
             self._drop_large(lambda each, written=batch: each is written)
             batch.written.set()
@@ -219,12 +230,13 @@ class Attempt:
 
     def _defer(self) -> None:
         """A cell that is using up the memory would soon cost the large drafts, so the save does not wait for it."""
+        self.settled.set()
         enough_bytes = (memory.available_bytes() + memory.floor_bytes()) // 2
-        while (waited_s := time.monotonic() - self._started_at) < (BUSY_DELAY_S if self._overlaps_cell else IDLE_DELAY_S):
+        while self.job.may_defer and time.monotonic() < self.capture.idle_at:
             self._check()
-            if waited_s > IDLE_DELAY_S and memory.available_bytes() < enough_bytes:
+            if time.monotonic() - self._started_at > IDLE_DELAY_S and memory.available_bytes() < enough_bytes:
                 return
-            time.sleep(0.1)
+            self._cancelled.wait(0.1)
 
     def _check(self) -> None:
         if self.is_cancelled:

@@ -7,6 +7,7 @@ One thread takes the variables in turn. If one is slow, another thread continues
 import contextvars
 import functools
 import heapq
+import math
 import pickle
 import threading
 import time
@@ -18,16 +19,19 @@ from regent_jupyter.container.share import is_outage
 
 from .drafts import Draft, Recording
 from .headroom import Headroom
+from .hooks import UnknownHook
 from .mappings import MappedFile, Mappings
 from .namespace import has_background_code
 from .pickling import DEFINITIONS, Saver
-from .records import LOW_MEMORY, STALLED, describe
-from .task import Abandoned, Postponed, Stage, Task, running
+from .records import HOOK, LOW_MEMORY, STALLED, describe
+from .task import WAIT_S, Abandoned, Postponed, Stage, Task, running
 from .threads import start_thread
 
 SLOW_S = 0.25
 ALONE_S = 10
 IDLE_DELAY_S = 1
+# A smaller variable is never slow, even if a garbage collection or an import fell into its time.
+QUICK_BYTES = 32 << 10
 # A variable with more shared memory is written from where it is, which a cell interrupts.
 SHARED_COPY_BYTES = 256 << 20
 
@@ -42,6 +46,10 @@ class Rules:
     stall_s: float
     # Whether the kernel is about to be stopped, so that the last stage may risk its life.
     is_final: bool = False
+    # Only if the user or a planned move has asked for the save.
+    runs_unknown_code: bool = False
+    # A variable that needs more processor time waits for an idle kernel.
+    quick_s: float = math.inf
 
 
 class Capture:
@@ -56,9 +64,11 @@ class Capture:
         self.mapped: set[tuple[str, MappedFile]] = set()
         self.failures = dict(rules.excluded)
         self.seconds: dict[str, float] = {}
+        # The processor time of each variable, which is a lower bound unless it has a draft.
+        self.costs: dict[str, float] = {}
         self.changed = threading.Event()
         self._variables, self._rules, self._prepare, self._write_chunk = variables, rules, prepare, write_chunk
-        self._saver, self._headroom, self._mappings = Saver(variables), Headroom(), Mappings()
+        self._saver, self._headroom, self._mappings = Saver(variables, rules.runs_unknown_code), Headroom(), Mappings()
         self._may_read_shared = True
         self._context = contextvars.copy_context()
         self.idle_at = time.monotonic() + IDLE_DELAY_S
@@ -184,7 +194,7 @@ class Capture:
             if task.is_abandoned:
                 raise Abandoned
             write_chunk = self._write_chunk if task.stage is Stage.ALONE else None
-            hooks = (task.tick, functools.partial(self._claim_if_shared, task), write_chunk)
+            hooks = (functools.partial(self._tick, task), functools.partial(self._claim_if_shared, task), write_chunk)
             draft = self._tasks[task] = Draft(Recording(*hooks), Recording(*hooks))
             value = self._variables[task.name]
         objects = self._saver.dump(value, draft, task, copies_containers)
@@ -195,10 +205,20 @@ class Capture:
                 raise Postponed(task.stage)
             draft.is_volatile |= task.shared_bytes > 0
             draft.files = {file for name, file in self.mapped if name == task.name}
+            self.costs[task.name] = task.cpu_s if draft.size > QUICK_BYTES else 0
             self._drafts[task.name], self._tasks[task] = draft, None
             self.reaches[task.name] = draft.needs | draft.uses
             self.failures.pop(task.name, None)
             self._end(task)
+
+    def _tick(self, task: Task) -> None:
+        # Pickling would compete with a cell for the interpreter.
+        while task.stage is Stage.IDLE and not task.is_abandoned and time.monotonic() < self.idle_at:
+            time.sleep(WAIT_S)
+        task.tick()
+        if task.stage < Stage.IDLE and task.stepped_s > self._rules.quick_s:
+            self.costs[task.name] = task.cpu_s
+            raise Postponed(Stage.IDLE)
 
     def _claim_if_shared(self, task: Task, view: memoryview) -> bool:
         files = {self._mappings.read_only_file(each, self._may_read_shared) for each in self._mappings.find(view)}
@@ -221,6 +241,8 @@ class Capture:
         if isinstance(error, Postponed):
             self._end(task)
             heapq.heappush(self._queue, (error.stage, self._order[task.name], task.name))
+        elif isinstance(error, UnknownHook):
+            self._end(task, HOOK)
         elif isinstance(error, MemoryError):
             self._end(task, LOW_MEMORY)
             if task.stage < Stage.ALONE:

@@ -8,6 +8,7 @@ Each of these would change the behaviour of a restored notebook.
 import abc
 import functools
 import gc
+import itertools
 import linecache
 import marshal
 import pickle
@@ -236,6 +237,14 @@ def reduce_with_getstate(value: Any) -> Any:
     if removed := {name: item for name, item in before.items() if attributes.get(name) is None and attributes.get(name, 0) is not item}:
         reduced = (*reduced[:2], dict(attributes), *reduced[3:])
         attributes.update(removed)
+    return reduced
+
+
+def reduce_callback_registry(value: Any) -> Any:
+    """Matplotlib's `__getstate__` draws a connection id. This puts it back."""
+    reduced = value.__reduce_ex__(pickle.HIGHEST_PROTOCOL)
+    if isinstance(drawn := reduced[2].get("_cid_gen"), int):
+        value._cid_gen = itertools.count(drawn)
     return reduced
 
 

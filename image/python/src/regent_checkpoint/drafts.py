@@ -1,5 +1,6 @@
 """Pickled variables that are not written yet. They refer to large buffers instead of copying them."""
 
+import itertools
 import pickle
 import threading
 from collections.abc import Callable
@@ -18,6 +19,8 @@ if TYPE_CHECKING:
 REGION_BYTES = 4 << 10
 # Up to this size, copying the buffers is cheaper than freezing the memory.
 COPY_BYTES = 16 << 20
+# A cell waits until this much is written.
+LARGE_BYTES = 2 << 20
 
 
 class DroppedError(Exception):
@@ -164,6 +167,10 @@ class Batch:
         self.written = threading.Event()
         self._large = sorted(drafts.values(), key=lambda draft: -draft.size)
         self._image: FrozenMemory | None = None
+        names = sorted(drafts, key=lambda name: drafts[name].size)
+        totals = itertools.accumulate(drafts[name].size for name in names)
+        self.small = [name for name, total in zip(names, totals, strict=True) if total <= LARGE_BYTES]
+        self.rest = names[len(self.small) :]
 
     def detach(self, copy_bytes: int) -> None:
         """Makes the drafts independent of later changes, if the system allows it. Copies the smallest, up to `copy_bytes` in all."""

@@ -12,6 +12,7 @@ from contextlib import suppress
 from typing import Any
 
 from . import memory
+from .hooks import has_known_methods
 
 # A serializer typically fills a buffer, and then copies it into a bytes object.
 COPIES = 2
@@ -60,13 +61,13 @@ class Headroom:
 
     def stated_bytes(self, value: Any) -> int | None:
         for name in SIZE_ATTRIBUTES:
-            if hasattr(type(value), name):
+            if hasattr(type(value), name) and has_known_methods(type(value), [name, "__getattribute__"]):
                 with suppress(Exception):
                     found: Any = getattr(value, name)
                     size: Any = found() if callable(found) else found
                     # A lazy array states the size of data that it does not hold.
                     return int(size) if size <= self._own_bytes else None
-        return len(value) if isinstance(value, bytes | bytearray | str) else None
+        return len(value) if type(value) in (bytes, bytearray, str) else None
 
     def needed_bytes(self, value: object) -> int:
         """What the object's own pickling code may allocate. If it states no size, it may hold all memory that is not accounted for."""

@@ -4,16 +4,18 @@ import ast
 import asyncio
 import dis
 import functools
+import inspect
 import re
 import sys
 import threading
 import types
 import unicodedata
 import warnings
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from contextlib import suppress
 from typing import Any
 
+from .origins import attributes_of
 from .records import EVERYTHING
 from .threads import UntracedThread
 
@@ -24,6 +26,8 @@ SHELL_NAME = re.compile(r"_{1,3}|_i{1,3}|_i?\d+|_[iod]h|_exit_code|__(name|doc|p
 SHELL_OBJECTS = ("In", "Out", "get_ipython", "exit", "quit", "open")
 REFLECTION = frozenset({"globals", "locals", "vars", "exec", "eval", "get_ipython", "Out", "_oh"})
 INDIRECT_ACCESS = re.compile(r"%(run|rerun|debug|store|recover)\b|__main__|__globals__|f_globals|user_ns")
+KERNEL_THREADS = ("IPython", "ipykernel", "zmq", "regent")
+IGNORE_OWN_PARSING = ("ignore", None, Warning, re.compile("<regent>"), 0)
 ATTRIBUTE_ASSIGNMENT = re.compile(r"(?<![\w.])(\w+(?:\.\w+)+)\s*(?:[-+*/|&%^@]|//|\*\*|<<|>>)?=(?!=)")
 
 
@@ -33,7 +37,7 @@ def is_constant(value: object) -> bool:
 
 
 def is_imported_module(value: Any) -> bool:
-    return issubclass(type(value), types.ModuleType) and sys.modules.get(getattr(value, "__name__", "")) is value
+    return issubclass(type(value), types.ModuleType) and sys.modules.get(attributes_of(value).get("__name__", "")) is value
 
 
 def variables(shell: Any, attributes: Iterable[str]) -> dict[str, Any]:
@@ -47,9 +51,9 @@ def variables(shell: Any, attributes: Iterable[str]) -> dict[str, Any]:
     for path in sorted(attributes):
         if is_imported_module(found.get(path.partition(".")[0])):
             with suppress(Exception):
-                owner, name = _locate(found, path)
-                if isinstance(owner, types.ModuleType | type):
-                    found[path] = vars(owner)[name]
+                owner, name = _locate(found, path, inspect.getattr_static)
+                if issubclass(type(owner), types.ModuleType | type):
+                    found[path] = (attributes_of(owner) or vars(owner))[name]
     return found
 
 
@@ -60,17 +64,31 @@ def assign(namespace: dict[str, Any], name: str, value: object) -> None:
         namespace[name] = value
 
 
-def _locate(namespace: dict[str, Any], path: str) -> tuple[object, str]:
+def _locate(namespace: dict[str, Any], path: str, read: Callable[[Any, str], object] = getattr) -> tuple[object, str]:
     root, *middle, name = path.split(".")
-    return functools.reduce(getattr, middle, namespace[root]), name
+    return functools.reduce(read, middle, namespace[root]), name
 
 
-def assigned_attributes(shell: Any, source: str) -> set[str]:
+def parse(shell: Any, source: str) -> ast.Module | None:
+    # catch_warnings() would make Python repeat the warnings that it has shown once.
+    filters: Any = warnings.filters
+    filters.insert(0, IGNORE_OWN_PARSING)
+    try:
+        with suppress(Exception):
+            return ast.parse(source, "<regent>")
+        with suppress(Exception):
+            return ast.parse(shell.input_transformer_manager.transform_cell(source), "<regent>")
+        return None
+    finally:
+        with suppress(ValueError):
+            filters.remove(IGNORE_OWN_PARSING)
+
+
+def assigned_attributes(source: str, tree: ast.Module | None) -> set[str]:
     """The pattern covers code inside magics, which the parser sees as strings."""
     paths = set(ATTRIBUTE_ASSIGNMENT.findall(source))
-    with suppress(Exception), warnings.catch_warnings():
-        warnings.simplefilter("ignore")
-        nodes = ast.walk(ast.parse(shell.input_transformer_manager.transform_cell(source)))
+    with suppress(RecursionError):
+        nodes = ast.walk(tree) if tree else ()
         paths |= {ast.unparse(node) for node in nodes if isinstance(node, ast.Attribute) and isinstance(node.ctx, ast.Store)}
     return paths
 
@@ -94,6 +112,13 @@ def names_in_code(code: types.CodeType) -> set[str]:
 def has_background_code() -> bool:
     """Whether code of the notebook can run between cells. Call this in the kernel's thread."""
     return _has_user_threads() or _has_user_tasks()
+
+
+def has_other_threads() -> bool:
+    """Whether a thread exists that is not the kernel's own. It may call the notebook's code at any time."""
+    threads = set(threading.enumerate()) - {threading.main_thread()}
+    code = (vars(thread).get("_target") or thread for thread in threads if not isinstance(thread, UntracedThread))
+    return not all(str(getattr(each, "__module__", "")).startswith(KERNEL_THREADS) for each in code)
 
 
 def _has_user_threads() -> bool:

@@ -28,7 +28,9 @@ from IPython.core.getipython import get_ipython
 from . import arrays, columns, definitions, imported, upstream
 from .drafts import COPY_BYTES, Draft
 from .headroom import ACCOUNTED_BYTES, COPIES, SMALL_BYTES, package_of
+from .hooks import PICKLE_HOOKS, Hooks, UnknownHook, has_known_methods
 from .namespace import ATOMS, is_imported_module, names_in_code
+from .origins import is_users_module
 from .records import CLOSED_FILE, EVERYTHING
 from .task import Stage, Task
 
@@ -39,18 +41,18 @@ DEFINITIONS = (type, types.FunctionType, CACHED_FUNCTION)
 LAZY_IMPORT, SENTINEL = getattr(types, "LazyImportType", None), getattr(builtins, "sentinel", None)
 DICTIONARY_VIEWS = (type({}.keys()), type({}.values()), type({}.items()))
 # These can be pickled, but the result would be detached from what they stand for.
-PROCESS_BOUND = (memoryview, weakref.finalize, BaseComm)
+PROCESS_BOUND = (memoryview, weakref.finalize, *weakref.ProxyTypes, super, BaseComm)
 PROCESS_BOUND_MODULES = ("multiprocessing.connection", "multiprocessing.managers", "multiprocessing.shared_memory")
 LIBRARY_VALUE_MODULES = ("numpy.dtypes", "datetime", "zoneinfo", "re", "decimal")
-PICKLE_HOOKS = frozenset({"__reduce__", "__reduce_ex__", "__getstate__", "__getnewargs__", "__getnewargs_ex__"})
 # Their pickles hand out large buffers without copying them, except as _copied_bytes() says.
 KNOWN_PACKAGES = (sys.stdlib_module_names - {"__main__"}) | {"numpy", "pandas", "pyarrow"}
 
 
 class Saver:
-    def __init__(self, variables: dict[str, object]) -> None:
+    def __init__(self, variables: dict[str, object], runs_unknown_code: bool) -> None:
+        self.runs_unknown_code, self.hooks = runs_unknown_code, Hooks()
         self.named = {id(value) for value in variables.values()}
-        self.imported = imported.ImportedObjects(variables)
+        self.imported = imported.ImportedObjects(variables, is_thorough=runs_unknown_code)
         self.locations: dict[int, tuple[str, int]] = {}
         # Attributes of library classes, which would otherwise link unrelated variables.
         self.class_attributes: set[int] = set()
@@ -77,7 +79,7 @@ class Saver:
         return True
 
     def close(self) -> None:
-        self.locations, self.has_custom_code, self._saved = {}, {}, []
+        self.locations, self.has_custom_code, self._saved, self.hooks = {}, {}, [], Hooks()
 
 
 class _Pickler(cloudpickle.Pickler):
@@ -109,9 +111,10 @@ class _Pickler(cloudpickle.Pickler):
         if location := saver.locations.get(key):
             self._draft.needs.add(location[0])
             return "shared", *location
-        if not issubclass(kind, logging.Logger) and (reference := saver.imported.reference(obj, self._announce)):
+        if not issubclass(kind, logging.Logger) and (reference := saver.imported.reference(obj, self._admit, saver.runs_unknown_code)):
             if reference[0] == "__main__":
                 self._draft.uses.add(EVERYTHING)
+            self._draft.is_volatile |= is_users_module(reference[0])
             self._note_unproven(reference[0], reference[1])
             return "imported", *reference
         if self._has_identity(obj):
@@ -127,6 +130,16 @@ class _Pickler(cloudpickle.Pickler):
     def _note_unproven(self, module: str, name: str) -> None:
         if module.partition(".")[0] not in KNOWN_PACKAGES:
             self._draft.unproven.add(f"{module}.{name}")
+
+    def _check_hooks(self, value: object) -> None:
+        if not (issubclass(type(value), DEFINITIONS) or self._saver.hooks.are_harmless(value)):
+            if not self._saver.runs_unknown_code:
+                raise UnknownHook
+            self._draft.is_volatile = True
+
+    def _admit(self, value: object) -> None:
+        self._check_hooks(value)
+        self._announce(value)
 
     def _announce(self, value: Any) -> None:
         """Lets the task refuse an object before its own pickling code runs."""
@@ -177,12 +190,17 @@ class _Pickler(cloudpickle.Pickler):
                 saver.class_attributes.update(map(id, vars(cls).values()))
         self._draft.is_volatile |= module == "matplotlib.figure" or issubclass(kind, logging.Logger)
         if issubclass(kind, io.IOBase) and not issubclass(kind, io.StringIO | io.BytesIO):
-            raise pickle.PicklingError(CLOSED_FILE if value.closed and len(self.objects) == 1 else "it holds a file")
+            is_closed = len(self.objects) == 1 and has_known_methods(kind, ["closed", "__getattribute__"]) and value.closed
+            raise pickle.PicklingError(CLOSED_FILE if is_closed else "it holds a file")
         if issubclass(kind, PROCESS_BOUND) or module in PROCESS_BOUND_MODULES:
             raise pickle.PicklingError(f"cannot pickle '{kind.__name__}' object")
         if value is get_ipython():
             self._draft.uses.add(EVERYTHING)
             return get_ipython, ()
+        # `from getpass import getpass` imports one of its methods.
+        if value is getattr(get_ipython(), "kernel", self):
+            return getattr, (get_ipython(), "kernel")
+        self._check_hooks(value)
         if kind is types.CellType:
             return definitions.reduce_cell(value)
         if (module, kind.__name__) == ("annotationlib", "ForwardRef"):
@@ -214,6 +232,8 @@ class _Pickler(cloudpickle.Pickler):
             if module.startswith("numpy.random"):
                 # This object could be the global generator, if imported.py has not recognized that.
                 upstream.require("NumPy random state")
+            if (module, kind.__name__) == ("matplotlib.cbook", "CallbackRegistry"):
+                return definitions.reduce_callback_registry(value)
             self._announce(value)
             return NotImplemented if kind in self.dispatch_table else self._reduce_instance(value)
         if reduced is NotImplemented:

@@ -11,7 +11,8 @@ from typing import Any
 from . import settings
 from .loading import Loader
 from .namespace import assign
-from .records import EVERYTHING, UNSAVED, Head, describe, outdated
+from .origins import UsersCode, refusing_users_modules
+from .records import EVERYTHING, EXCLUDED, HOOK, UNSAVED, Head, describe, outdated
 from .store import Store
 
 OUTDATED = "possibly changed after the last save"
@@ -24,11 +25,14 @@ class Restore:
         self.lost: dict[str, str] = {}
         # The lost variables that have a saved value.
         self.withheld: list[str] = []
+        # The variables that wait for finish(), because loading them can run the user's code.
+        self.pending: list[str] = []
         self._store = store
         self._namespace = namespace
         self._loader = Loader(store, store.read_snapshot(), self._crash_guard)
 
     def load(self) -> None:
+        """Runs none of the user's code."""
         snapshot, head = self._loader.snapshot, self._store.read_head()
         if head is None:
             old, sequence = snapshot.head, snapshot.head.sequence + 1
@@ -37,23 +41,49 @@ class Restore:
         self.head = head = max(head, snapshot.head, key=lambda candidate: candidate.sequence)
         stale = outdated(snapshot, head) | snapshot.head.constants.keys() | snapshot.older.keys()
         snapshot.entries, snapshot.older = snapshot.entries | snapshot.older, {}
-        saved = snapshot.entries.keys() | snapshot.head.constants.keys()
+        saved = self._saved()
         for name in head.objects:
-            if name not in saved:
+            if name in head.excluded:
+                self.lost[name] = EXCLUDED
+            elif name not in saved:
                 self.lost[name] = snapshot.omitted.get(name, UNSAVED)
             elif name in stale:
-                self.lost[name] = OUTDATED
+                self.lost[name] = HOOK if snapshot.omitted.get(name) == HOOK else OUTDATED
         wanted = set(head.objects) - self.lost.keys()
+        self._loader.refuses_code = True
+        with refusing_users_modules():
+            self._load([*head.modules, *(name for name in snapshot.entries if name in wanted)])
+        self._loader.refuses_code = False
+        self.lost |= head.unsaved
+
+    def waits_despite(self, names: set[str]) -> bool:
+        """Whether the user's code can stay unloaded during an editor's request that mentions these names."""
+        return bool(self.pending) and names.isdisjoint([*self.pending, *self.values.keys() - self.head.modules.keys()])
+
+    def finish(self) -> None:
+        pending, self.pending = self.pending, []
+        # An interrupt must not leave a variable unaccounted for.
+        self.lost |= dict.fromkeys(pending, "loading it was interrupted")
+        try:
+            self._load(pending)
+        finally:
+            self.withheld = [name for name in self.lost if name in self._saved()]
+            self._keep_withheld()
+
+    def _saved(self) -> set[str]:
+        return self._loader.snapshot.entries.keys() | self._loader.snapshot.head.constants.keys()
+
+    def _load(self, names: list[str]) -> None:
+        head = self.head
+        objects = [name for name in names if name not in head.modules and name not in head.constants]
         settings.apply(head.settings)
-        self._assign(head.modules, lambda name: import_module(head.modules[name]))
+        self._assign([name for name in names if name in head.modules], lambda name: import_module(head.modules[name]))
         self._assign(head.constants, head.constants.get)
-        self._assign([name for name in snapshot.entries if name in wanted], self._loader.load)
+        self._assign(objects, self._loader.load)
         # Unpickling can run code that needs later variables, changes constants or draws random numbers.
-        self._assign(wanted & self.lost.keys(), self._loader.load)
+        self._assign([name for name in objects if name in self.lost], self._loader.load)
         self._assign(head.constants, head.constants.get)
         self.lost |= settings.apply(head.settings)
-        self.withheld = [name for name in self.lost if name in saved]
-        self._keep_withheld()
 
     def load_format_1(self) -> None:
         with self._store.head_path.open("rb") as file:
@@ -87,8 +117,12 @@ class Restore:
     def _assign(self, names: Iterable[str], load: Callable[[str], object]) -> None:
         for name in names:
             try:
+                if name.partition(".")[0] in self.pending:
+                    raise UsersCode
                 value = load(name)
                 assign(self._namespace, name, value)
+            except UsersCode:
+                self.pending += [name] if name not in self.pending else []
             except (Exception, SystemExit) as error:
                 self.lost[name] = describe(error)
             else:

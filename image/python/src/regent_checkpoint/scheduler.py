@@ -8,21 +8,28 @@ from contextlib import suppress
 
 from . import memory, task
 from .attempt import Attempt, Job
-from .capture import IDLE_DELAY_S, SLOW_S, Rules
+from .capture import Rules
+from .drafts import LARGE_BYTES
 from .mappings import MappedFile
 from .progress import MoveReport
-from .records import EVERYTHING, STALLED, Head, Snapshot, describe, outdated
+from .records import EVERYTHING, EXCLUDED, STALLED, UNSAVED, Head, Snapshot, describe, outdated
 from .store import Store
 from .trials import Trials
 
 # A cell returns after this long at most, and the save continues.
 WAIT_S = 1
-# Cells wait for pickling from a budget, which a share of the elapsed time refills. After a long cell, it may exceed its usual size.
-BUDGET_S, BUDGET_SHARE = 3, 0.1
+# The processor time that pickling one variable may add to a cell. A share of the cells' own time is a budget for slower ones.
+QUICK_S, BUDGET_SHARE = 0.1, 0.05
+# A variable that takes longer or is large, and seems unchanged, is pickled again only when the kernel is idle.
+CHEAP_S = 0.005
 STALL_S = 30
 # After this long without a complete snapshot, cells no longer supersede the running one.
 OVERDUE_S = 60
 MAX_COSTLY_SAVES = 2
+
+
+def _excluded_by(head: Head) -> dict[str, str]:
+    return dict.fromkeys(head.excluded.intersection(head.objects), EXCLUDED)
 
 
 class Scheduler:
@@ -35,14 +42,16 @@ class Scheduler:
         self._store, self._read_variables, self._on_change = store, read_variables, on_change
         self._trials = Trials(store)
         self._attempts: list[Attempt] = []
-        self._snapshot = Snapshot()
+        self.snapshot = Snapshot()
         self._sequence = self._saved_sequence = 0
         self._behind_since: float | None = None
-        self._budget_s: float = BUDGET_S
-        self._refilled_at = self._cell_started_at = time.monotonic()
-        # How long each slow variable last took to pickle. That is forgotten when the id of its type changes.
-        self._seconds: dict[str, float] = {}
-        self._types: dict[str, int] = {}
+        self._budget_s = 0.0
+        self._cell_started_at = time.monotonic()
+        # The processor time that each variable last took to pickle, unless it is cheap.
+        self._costs: dict[str, float] = {}
+        # The variables of the latest save, and those of them that have no current entry.
+        self._names: set[str] = set()
+        self._changed: set[str] = set()
         self._mapped: set[tuple[str, MappedFile]] = set()
 
     @property
@@ -50,57 +59,69 @@ class Scheduler:
         return self._saved_sequence < self._sequence
 
     @property
+    def needs_save(self) -> bool:
+        """Whether a save is due even though nothing has changed."""
+        latest = self._attempts[-1] if self._attempts else None
+        if latest and not latest.finished.is_set():
+            return latest.is_cancelled
+        has_gaps = EVERYTHING in self.problems or UNSAVED in self.problems.values()
+        return not latest or self.is_behind or has_gaps or not self._store.is_intact()
+
+    @property
     def unsaved_bytes(self) -> int:
         """The size of the variables that the latest save has pickled, but not stored."""
         drafts = dict(self._attempts[-1].drafts) if self._attempts else {}
-        return sum(draft.size for name, draft in drafts.items() if name not in self._snapshot.entries)
+        return sum(draft.size for name, draft in drafts.items() if name not in self.snapshot.entries)
 
     def take_changed_by_files(self) -> set[str]:
         """The variables whose read-only mappings have changed since a save read them."""
         known = self._mapped.union(*(attempt.capture.mapped for attempt in self._attempts))
-        self._mapped = {(name, file) for name, file in known if name in self._types and not file.has_changed()}
+        self._mapped = {(name, file) for name, file in known if name in self._names and not file.has_changed()}
         return {name for name, _ in known - self._mapped}
 
-    def cell_started(self, names: set[str]) -> None:
-        """Returns when a cell that mentions these names can run."""
+    def yield_to_inert_cell(self, is_running: bool) -> None:
+        self._cell_started_at = time.monotonic()
+        for attempt in self._attempts:
+            attempt.yield_to_inert_cell(is_running)
+
+    def cell_started(self, names: set[str], may_release: bool) -> None:
+        """Returns when a cell that uses these names can run. With `may_release`, no save may still refer to the variables."""
+        self._cell_started_at = time.monotonic()
         if not self._attempts:
             return
         latest = self._attempts[-1]
         try:
-            self._wait_for_pickling(latest, math.inf)
-            # A variable that has just become slow gets more time once, so that it has a saved value.
-            deadline = time.monotonic() + STALL_S
-            while not latest.pickled.is_set() and time.monotonic() < deadline and self._is_new_and_pending(latest, names):
-                time.sleep(task.WAIT_S)
+            self._wait_for_pickling(latest, self._budget_s)
             conflicts = bool(latest.unpickled_within(names))
+            keeps_pickling = not (conflicts or may_release) and bool(latest.unpickled_within(self._changed) & self._changed)
             for attempt in self._attempts:
-                attempt.release_kernel(keeps_pickling=not conflicts)
+                attempt.release_kernel(keeps_pickling)
         except BaseException:
             self.cancel()
             raise
         # A library may not tolerate a change to an object that it is still serializing.
         while conflicts and any(time.monotonic() - each.progressed_at < STALL_S for each in list(task.running)):
-            time.sleep(task.WAIT_S)
-        self._cell_started_at = time.monotonic()
+            time.sleep(task.WAIT_S / 4)
 
-    def checkpoint(self, head: Head, rebound: set[str]) -> None:
-        """Starts a save, and waits briefly if it is small."""
+    def checkpoint(self, head: Head, rebound: set[str], waits: bool) -> None:
+        """Starts a save. With `waits`, it returns when the small variables are written; otherwise all wait for an idle kernel."""
         now = time.monotonic()
-        most_s = max(BUDGET_S, min(STALL_S, BUDGET_SHARE * (now - self._cell_started_at)))
-        self._budget_s, self._refilled_at = min(most_s, self._budget_s + BUDGET_SHARE * (now - self._refilled_at)), now
+        self._budget_s = min(STALL_S, self._budget_s + BUDGET_SHARE * (now - self._cell_started_at))
         is_overdue = now - (self._behind_since or now) > OVERDUE_S
-        alive = [attempt for attempt in self._attempts if not attempt.is_cancelled]
+        alive = [attempt for attempt in self._attempts if self.is_behind and not (attempt.is_cancelled or attempt.finished.is_set())]
         kept = [attempt for attempt in alive if attempt.is_costly or (is_overdue and attempt is alive[0])]
         variables = self._advance(head, rebound, kept[:MAX_COSTLY_SAVES])
-        snapshot = self._snapshot
-        current = snapshot.entries.keys() - outdated(snapshot, head)
-        slow = {name for name, seconds in self._seconds.items() if name in current or seconds > self._budget_s}
-        attempt = self._start(head, variables, Rules(self.excluded, slow, STALL_S), is_urgent=False, may_defer=not is_overdue)
-        if attempt is None:
+        snapshot, quick_s = self.snapshot, max(QUICK_S, self._budget_s)
+        self._changed = self._names - (snapshot.entries.keys() - outdated(snapshot, head))
+        costly = {name for name, entry in snapshot.entries.items() if entry.size > LARGE_BYTES}.union(self._costs)
+        slow = (costly - self._changed) | {name for name, cost_s in self._costs.items() if cost_s > quick_s}
+        rules = Rules(self.excluded | _excluded_by(head), slow if waits else self._names, STALL_S, quick_s=quick_s)
+        attempt = self._start(head, variables, rules, is_urgent=False, may_defer=not is_overdue)
+        if attempt is None or not waits:
             return
         self._wait_for_pickling(attempt, WAIT_S)
         self.is_large = attempt.is_large
-        if not self.is_large and any(head.used.get(name) == head.sequence for name in (EVERYTHING, *head.objects)):
+        if not kept and attempt.small & self._changed:
             attempt.settled.wait(now + WAIT_S - time.monotonic())
 
     def warnings(self) -> dict[str, str]:
@@ -110,7 +131,7 @@ class Scheduler:
 
     def save(self, head: Head, rebound: set[str], report: MoveReport | None = None) -> None:
         """Waits for a complete save. Before a move, the supervisor decides when to give up, and then interrupts this."""
-        rules = Rules({}, set(), math.inf if report else STALL_S, is_final=report is not None)
+        rules = Rules(_excluded_by(head), set(), math.inf if report else STALL_S, is_final=report is not None, runs_unknown_code=True)
         attempt = self._start(head, self._advance(head, rebound, []), rules, is_urgent=True, may_defer=False, report=report)
         if attempt is None:
             return
@@ -128,17 +149,14 @@ class Scheduler:
         """Returns events that are set once nothing is written any longer."""
         for attempt in self._attempts:
             attempt.cancel()
-        self._snapshot = Snapshot()
+        self.snapshot, self._saved_sequence = Snapshot(), 0
         return [attempt.finished for attempt in self._attempts]
-
-    def _is_new_and_pending(self, attempt: Attempt, names: set[str]) -> bool:
-        return bool(attempt.unpickled_within(names).difference(self._seconds, attempt.capture.errors))
 
     def _wait_for_pickling(self, attempt: Attempt, most_s: float) -> None:
         started_at = time.monotonic()
-        deadline = started_at + min(most_s, max(self._budget_s, SLOW_S))
+        deadline = started_at + most_s
         try:
-            while not attempt.pickled.wait(memory.POLL_S) and time.monotonic() < deadline:
+            while time.monotonic() < deadline and not attempt.pickled.wait(memory.POLL_S):
                 attempt.capture.retry_here()
         finally:
             attempt.capture.end_retries()
@@ -155,16 +173,14 @@ class Scheduler:
             else:
                 attempt.cancel()
         for attempt in self._attempts[-1:]:
-            for name, seconds in attempt.capture.seconds.items():
-                # The time of an abandoned variable is only a lower bound.
-                self._seconds[name] = seconds if name in attempt.drafts else max(seconds, self._seconds.get(name, 0))
+            for name, cost_s in dict(attempt.capture.costs).items():
+                self._costs[name] = cost_s if name in attempt.drafts else max(cost_s, self._costs.get(name, 0))
             self.excluded |= {name: reason for name, reason in attempt.capture.failures.items() if reason == STALLED}
         self._attempts = [attempt for attempt in self._attempts if not attempt.finished.is_set()]
         current = self._read_variables()
         variables = {name: current[name] for name in head.objects if name in current}
-        types, self._types = self._types, {name: id(type(value)) for name, value in variables.items()}
-        unchanged = {name for name, _ in self._types.items() & types.items()}
-        self._seconds = {name: seconds for name, seconds in self._seconds.items() if seconds > SLOW_S and name in unchanged}
+        self._names = set(variables)
+        self._costs = {name: cost_s for name, cost_s in self._costs.items() if cost_s > CHEAP_S and name in self._names - rebound}
         self.excluded = {name: reason for name, reason in self.excluded.items() if name in variables and name not in rebound}
         self._trials.forget(rebound)
         return variables
@@ -173,7 +189,7 @@ class Scheduler:
         self, head: Head, variables: dict[str, object], rules: Rules, is_urgent: bool, may_defer: bool, report: MoveReport | None = None
     ) -> Attempt | None:
         def on_commit(snapshot: Snapshot) -> None:
-            self._snapshot = snapshot
+            self.snapshot = snapshot
             if report:
                 report.write(snapshot.omitted)
 
@@ -197,13 +213,12 @@ class Scheduler:
         self._saved_sequence, self._behind_since = result.head.sequence, None
         self._on_change()
         attempt.settled.set()
+        self._store.sync_head()
         with suppress(OSError):
             self._store.delete_unused(result)
             if is_first:
                 self._store.delete_expired()
-        if attempt.job.is_urgent:
-            self._trials.forget(set(result.entries))
-        delay_s = 0 if attempt.job.is_urgent else IDLE_DELAY_S
-        self._trials.run(result, attempt.drafts, delay_s, lambda: attempt.is_cancelled or self.is_behind)
-        self.problems = result.omitted | self._trials.failures(result)
-        self._on_change()
+        if attempt.job.rules.runs_unknown_code:
+            self._trials.run(result, attempt.drafts, lambda: attempt.is_cancelled)
+            self.problems = result.omitted | self._trials.failures(result)
+            self._on_change()

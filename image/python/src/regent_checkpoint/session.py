@@ -1,12 +1,12 @@
 """Connects checkpoints to IPython's events, and reports to the user."""
 
-import ast
 import atexit
 import os
 import socket
 import sys
 import threading
 from collections import defaultdict
+from collections.abc import Iterable
 from contextlib import suppress
 from typing import Any
 
@@ -14,26 +14,21 @@ from IPython.core.error import UsageError
 
 import regent
 
-from . import namespace, settings, upstream
+from . import namespace, secrets, settings, upstream
+from .changes import Cell, Changes, read_cell
+from .events import Events
 from .included import report_restore, with_current_request
+from .origins import attributes_of, is_users_module
 from .progress import CrashMarker, MoveReport
-from .records import ANY_CELL, CLOSED_FILE, CRASHED, EVERYTHING, UNSAVED, Head, describe
+from .records import ANY_CELL, CLOSED_FILE, CRASHED, EVERYTHING, EXCLUDED, UNSAVED, Head, describe
 from .restore import Restore
 from .scheduler import Scheduler
-from .startup import is_users_cell
 from .status import Status, StatusWriter, failed
 from .store import FORMAT, Store
 from .threads import using_process_reserve
 
-
-class _Interrupted(ast.NodeTransformer):
-    """IPython runs a cell even if a hook before it was interrupted, so this replaces the cell's code."""
-
-    def visit(self, node: ast.AST) -> ast.AST:
-        return ast.parse("raise KeyboardInterrupt")
-
-
-_INTERRUPTED = _Interrupted()
+# Reasons that are no problem: the user has asked for it, or the variable is what remains of a `with open(…)`.
+EXPECTED = (EXCLUDED, CLOSED_FILE)
 
 
 class Session:
@@ -46,23 +41,29 @@ class Session:
         self._scheduler = Scheduler(store, self._variables, self._status.update)
         self._head = Head()
         self._restore: Restore | None = None
-        # A kernel that was saved for a move keeps its checkpoint current, but its successor does not.
-        self._is_enabled = self._is_saving = False
-        # The first request completes a restore, and the user's first cell reports it.
+        # Whether the notebook has opted in or out. A kernel that was saved for a move goes on saving, but its successor does not.
+        self._is_enabled = self._is_declined = self._is_saving = False
+        # A request completes a restore, and the user's first cell reports it.
         self._is_restoring = self._is_report_due = self._has_announced_large = False
         self._restored: set[str] = set()
+        self._imported_again: list[str] = []
         self._refusal = ""
         self._head_failure: dict[str, str] = {}
-        # Cells nest, as in %%capture.
-        self._running: list[object] = []
-        self._used: set[str] = set()
         self._ids: dict[str, int] = {}
-        self._attributes = {path for cell in shell.history_manager.input_hist_raw for path in namespace.assigned_attributes(shell, cell)}
+        self._attributes: set[str] = set()
+        self._unsaved: set[str] = set()
+        self._excluded: frozenset[str] = frozenset()
         self._warned: dict[str, str] = {}
-        shell.events.register("pre_run_cell", self._before_cell)
-        shell.events.register("post_run_cell", self._after_cell)
+        self._changes = Changes(shell)
+        # The code since the last head, and whether the last of it has called save().
+        self._cells: list[Cell] = []
+        self._has_saved = False
+        # A widget's callback can run in another thread.
+        self._lock = threading.RLock()
+        for source in filter(None, shell.history_manager.input_hist_raw):
+            self._note(read_cell(shell, source))
+        self._events = Events(shell, self)
         shell.register_magic_function(self._recover, magic_name="recover")
-        # A requested restart must not look like a crash during a save.
         atexit.register(CrashMarker(store).clear)
 
     def start(self) -> None:
@@ -74,7 +75,7 @@ class Session:
         self._status.update()
 
     def _start(self) -> None:
-        """Restores the checkpoint. A kernel that restarts in the same container starts empty, unless it died during a save."""
+        """Restores the checkpoint. A kernel that restarts in the same container starts empty, unless the server reports a crash."""
         marker = CrashMarker(self._store)
         crashed = marker.read()
         header = self._store.read_header()
@@ -82,39 +83,47 @@ class Session:
             self._refusal = f"a newer release wrote {self._store.head_path}; this kernel's variables are neither restored nor saved"
             self._is_report_due = True
             return
-        if header.get("container") == socket.gethostname() and os.environ.get("REGENT_RESTORE") != "1" and crashed is None:
+        if header.get("container") == socket.gethostname() and os.environ.get("REGENT_RESTORE") != "1":
             regent.discard(self._store.kernel_id)
         elif header or self._store.head_path.exists():
             self._load(is_format_1=header.get("format") == 1)
         if self._restore and crashed:
             self._scheduler.excluded = dict.fromkeys(crashed, CRASHED)
-            self._restore.lost |= {name: CRASHED for name in crashed if name in self._restore.lost}
+            self._restore.lost |= {name: CRASHED for name in crashed if name not in self._restored}
         marker.clear()
         if self._restore:
             report_restore(self._restore.head, (name for name, reason in self._restore.lost.items() if reason != CLOSED_FILE))
-        if self._is_enabled or regent.is_on_for_all():
-            self._shell.extension_manager.load_extension("regent")
+        self._is_saving = self._is_enabled or (regent.is_on_by_default() and not self._is_declined)
+        if self._is_saving:
+            _mark_as_loaded(self._shell.extension_manager)
         else:
             self._status.remove()
 
     def enable(self) -> None:
         self._is_enabled = self._is_saving = not self._refusal
+        self._is_declined = False
         if self._refusal:
             print(f"regent: {self._refusal}", file=sys.stderr)
 
     def disable(self) -> None:
         self._is_enabled = self._is_saving = False
+        self._is_declined = regent.is_on_by_default()
         for finished in self._scheduler.cancel():
             finished.wait()
         if not self._refusal:
             self._status.remove()
             self._discard()
 
+    def exclude(self, names: Iterable[str]) -> None:
+        self._excluded = self._excluded.union(names)
+
     def _discard(self) -> None:
-        """Keeps what %recover can still load."""
+        """Keeps what %recover can still load, and the record of an opt-out."""
         self._store.invalidate()
         if not (self._restore and self._restore.withheld):
             regent.discard(self._store.kernel_id)
+        if self._is_declined:
+            self._write_head(Head(self._head.sequence, is_declined=True, excluded=self._excluded))
 
     def save_for_move(self, report_path: str) -> None:
         """The kernel supervisor calls this before the container is removed, and reads the report."""
@@ -131,13 +140,17 @@ class Session:
             raise OSError(self._refusal)
         self._is_saving = True
         unreported = {name: f"not restored ({reason})" for name, reason in self._unreported().items()}
+        if self._restore and self._is_restoring and not (self._restore.pending or self._store.is_intact()):
+            self._finish_restore(self._restore)
         if self._is_restoring:
             # No code has run since the restore. The stored checkpoint is current, and still names the lost variables.
             return unreported
-        used = set(self._used)
+        cells = self._cells[-1:]
         rebound = self._advance(self._shell.execution_count - 1)
-        # The calling cell may continue.
-        self._used = used
+        # The calling code may continue.
+        for cell in cells:
+            self._note(cell)
+        self._has_saved = True
         self._store.write_head(self._head)
         self._head_failure = {}
         if report:
@@ -158,58 +171,98 @@ class Session:
         else:
             restore.load()
         restore.lost = restore.head.unreported | restore.lost
-        self._head, self._is_enabled = restore.head, restore.head.is_enabled
-        self._restored = set(restore.values)
-        self._ids = {name: id(value) for name, value in restore.values.items()}
-        self._attributes |= {name for name in [*restore.values, *restore.withheld] if "." in name}
+        self._head, self._is_declined, self._excluded = restore.head, restore.head.is_declined, restore.head.excluded
+        self._is_enabled |= restore.head.is_enabled
+        if self._is_declined and not (restore.values or restore.pending or restore.lost):
+            self._restore, self._is_restoring, self._is_report_due = None, False, False
+        self._adopt(restore)
         with suppress(OSError):
             if is_format_1:
                 # The head overwrites the old file, so the snapshot must exist first.
                 self._snapshot_now(self._advance(self._head.cell))
             self._store.write_head(self._head)
 
-    def _before_cell(self, info: Any) -> None:
-        # An interrupt can make IPython skip the hook after a cell. Later cells must not count as parts of that one.
-        if threading.current_thread() is threading.main_thread() and not namespace.is_called_from(self._shell.user_ns, sys._getframe()):
-            self._running.clear()
-        self._running.append(info)
-        try:
-            if self._is_saving:
-                names = namespace.names_in_cell(info.raw_cell, self._shell.user_ns)
-                self._used |= names
-                self._scheduler.cell_started(names)
-        except KeyboardInterrupt:
-            self._scheduler.cancel()
-            self._shell.ast_transformers.append(_INTERRUPTED)
-        if self._restore and self._is_restoring:
-            self._is_restoring = False
-            self._finish_restore(self._restore)
-        if self._is_report_due and is_users_cell(info):
-            self._report_restore()
-        self._attributes |= namespace.assigned_attributes(self._shell, info.raw_cell)
-        if self._is_saving and is_users_cell(info):
-            self._warn(self._scheduler.warnings())
+    def _adopt(self, restore: Restore) -> None:
+        self._restored = {*restore.values, *restore.pending}
+        self._ids = {name: id(value) for name, value in restore.values.items()}
+        self._attributes |= {name for name in [*self._restored, *restore.withheld] if "." in name}
 
-    def _after_cell(self, result: Any) -> None:
-        with suppress(ValueError):
-            self._shell.ast_transformers.remove(_INTERRUPTED)
-        if result is None:
-            self._running.clear()
-        elif result.info in self._running:
-            del self._running[self._running.index(result.info) :]
-        if self._running or not self._is_saving or self._is_restoring:
+    def before_cell(self, source: str, is_users: bool) -> None:
+        with self._lock:
+            cell = read_cell(self._shell, source)
+            if self._restore and self._is_restoring and (is_users or not self._restore.waits_despite(cell.names)):
+                self._finish_restore(self._restore)
+            if self._is_report_due and is_users:
+                self._report_restore()
+            if self._is_saving and not self._head.sequence:
+                # Without it, a kill during the first save would look like the loss of a head.
+                self._write_head(self._head)
+            if not self._note(cell):
+                self._scheduler.yield_to_inert_cell(is_running=True)
+            elif self._is_saving:
+                self._scheduler.cell_started(cell.names | self._changes.exposed, cell.may_release(self._head.objects))
+            if self._is_saving and is_users:
+                self._warn(self._scheduler.warnings())
+
+    def after_cell(self, is_users: bool, has_succeeded: bool) -> None:
+        with self._lock:
+            self.after_silent_request(has_succeeded)
+            self._checkpoint(is_cell=True)
+            if self._is_saving and is_users:
+                self._warn(self._scheduler.warnings() | self._head_failure)
+
+    def before_silent_request(self, source: str) -> None:
+        """Its changes are saved with the next cell."""
+        cell = read_cell(self._shell, source)
+        if self._restore and self._is_restoring and cell.names.intersection(self._restore.pending):
+            self._finish_restore(self._restore)
+        self._note(cell)
+
+    def after_silent_request(self, has_succeeded: bool) -> None:
+        if has_succeeded and self._has_saved and self._cells and self._cells[-1].ends_with_save:
+            self._changes.used = None
+
+    def before_callback(self) -> None:
+        with self._lock:
+            self._changes.use(set())
+            if self._is_saving and not self._events.is_in_cell:
+                self._scheduler.cell_started(self._changes.exposed, may_release=False)
+
+    def after_callback(self) -> None:
+        with self._lock:
+            self._changes.use(set())
+            if not self._events.is_in_cell:
+                self._checkpoint(is_cell=False)
+
+    def _note(self, cell: Cell) -> bool:
+        """Returns whether the cell may change an object."""
+        self._cells, self._has_saved = [*(self._cells if self._is_saving else ()), cell], False
+        self._attributes |= namespace.assigned_attributes(cell.source, cell.tree)
+        return self._changes.note(cell)
+
+    def _checkpoint(self, is_cell: bool) -> None:
+        if not self._is_saving or self._is_restoring:
             return
-        rebound = self._advance(self._shell.execution_count - 1, has_finished=True)
-        head, self._head_failure = self._head, {}
-        try:
-            self._store.write_head(head)
-        except OSError as error:
-            self._head_failure = {EVERYTHING: describe(error)}
+        before = self._head
+        rebound = self._advance(self._shell.execution_count - 1, has_finished=is_cell, reads_settings=is_cell)
+        head = self._head
+        has_changed = head.used.get(ANY_CELL) == head.sequence or head.objects != before.objects or not rebound.isdisjoint(head.objects)
         # The cell has finished, so an interrupt only ends the wait.
         with suppress(KeyboardInterrupt):
-            self._scheduler.checkpoint(head, rebound)
-        if result is not None and is_users_cell(result.info):
-            self._warn(self._scheduler.warnings() | self._head_failure)
+            if has_changed or self._scheduler.needs_save:
+                self._scheduler.checkpoint(head, rebound, waits=is_cell)
+            else:
+                self._scheduler.yield_to_inert_cell(is_running=False)
+        # Written last, so that a kill during the wait restores the whole state before the cell, instead of a part of the state after it.
+        self._write_head(head)
+        self._status.update()
+
+    def _write_head(self, head: Head) -> None:
+        try:
+            self._store.write_head(head)
+            self._head_failure = {}
+        except OSError as error:
+            self._head_failure = {EVERYTHING: describe(error)}
 
     def _current_status(self) -> Status | None:
         cell, is_behind = self._head.cell, self._scheduler.is_behind
@@ -218,11 +271,12 @@ class Session:
             return failed(reason)
         if not self._is_saving:
             return None
-        problems = {name: reason for name, reason in problems.items() if name in self._ids and reason != CLOSED_FILE}
-        problems |= {name: f"not restored ({reason})" for name, reason in self._unreported().items() if reason != CLOSED_FILE}
+        problems = {name: reason for name, reason in problems.items() if name in self._ids and reason not in EXPECTED}
+        problems |= {name: f"not restored ({reason})" for name, reason in self._unreported().items() if reason not in EXPECTED}
         if is_behind:
-            return Status(state="saving", cell=None, problems=problems)
-        return Status(state="partial" if problems else "saved", cell=cell, problems=problems)
+            return Status(state="saving", cell=None, problems=problems, size=None)
+        size = sum(entry.size for entry in self._scheduler.snapshot.entries.values()) or None
+        return Status(state="partial" if problems else "saved", cell=cell, problems=problems, size=size)
 
     def _unreported(self) -> dict[str, str]:
         """The reason for each lost variable or setting, until the user's first cell. Hidden code may define a variable again."""
@@ -232,34 +286,49 @@ class Session:
     def _variables(self) -> dict[str, Any]:
         return namespace.variables(self._shell, self._attributes)
 
-    def _advance(self, cell: int, has_finished: bool = False) -> set[str]:
+    def _advance(self, cell: int, has_finished: bool = False, reads_settings: bool = True) -> set[str]:
         """Makes the next head, and returns the names that were rebound."""
         head = Head(self._head.sequence + 1, self._head.cell if self._is_report_due else cell, self._is_enabled)
+        head.is_declined, head.excluded = self._is_declined, self._excluded
         head.included = with_current_request(self._head.included, self._shell, has_finished)
         variables = self._variables()
         for name, value in variables.items():
-            if namespace.is_constant(value):
+            if name in head.excluded:
+                head.objects.append(name)
+            elif namespace.is_constant(value) and not secrets.is_in(value):
                 head.constants[name] = value
             elif namespace.is_imported_module(value):
-                head.modules[name] = value.__name__
+                head.modules[name] = attributes_of(value)["__name__"]
             else:
                 head.objects.append(name)
         rebound = {name for name, value in variables.items() if self._ids.get(name) != id(value)}
-        used = (self._used | self._scheduler.take_changed_by_files()) & {EVERYTHING, *self._ids}
-        head.used = self._head.used | dict.fromkeys([ANY_CELL, *used, *rebound], head.sequence)
-        head.settings = settings.capture(self._initial_environment, head.modules.values())
-        self._head, self._used, self._ids = head, set(), {name: id(value) for name, value in variables.items()}
+        if changed := self._scheduler.take_changed_by_files():
+            self._changes.use(changed)
+        used = self._changes.take(variables, head.objects, rebound, self._scheduler.snapshot.links)
+        marked = () if used is None else [ANY_CELL, *used & {EVERYTHING, *self._ids}]
+        head.used, head.exposed = self._head.used | dict.fromkeys([*marked, *rebound], head.sequence), set(self._changes.exposed)
+        self._unsaved |= {name for each in self._cells for name in settings.unsaved_in(each.source, head.modules)}
+        head.settings, head.unsaved = self._head.settings, self._head.unsaved
+        if reads_settings and (used is not None or not head.settings or (self._restore and self._head is self._restore.head)):
+            head.settings = settings.capture(self._initial_environment, head.modules.values())
+            head.unsaved = settings.unsaved(self._initial_environment) | dict.fromkeys(self._unsaved, settings.NOT_SAVED)
+        self._head, self._cells, self._ids = head, [], {name: id(value) for name, value in variables.items()}
         head.unreported = self._unreported()
         return rebound
 
     def _finish_restore(self, restore: Restore) -> None:
+        self._is_restoring, modules = False, set(sys.modules)
         # After loading extensions, IPython runs startup files and hides all names from %who.
         for name, value in restore.values.items():
             namespace.assign(self._shell.user_ns, name, value)
             self._shell.user_ns_hidden.pop(name, None)
-        # IPython's banner draws a random number.
-        settings.apply(restore.head.settings)
-        restore.values.clear()
+        try:
+            # This also applies the settings again, because IPython's banner draws a random number.
+            restore.finish()
+        finally:
+            self._adopt(restore)
+            restore.values.clear()
+        self._imported_again = [name for name in list(sys.modules) if name not in modules and is_users_module(name)]
         if not self._is_saving:
             self._discard()
 
@@ -268,9 +337,13 @@ class Session:
         if restore is None:
             print(f"regent: {self._refusal}", file=sys.stderr)
             return
+        if not (self._restored or lost or self._is_enabled):
+            return
         count = f"{len(self._restored)} variable{'' if len(self._restored) == 1 else 's'}"
         print(f"regent: the kernel was replaced; restored {count} as of the end of cell [{restore.head.cell}]")
         _print_reasons("not restored", lost, sys.stdout)
+        if self._imported_again:
+            print(f"regent: imported again, which ran their top-level code: {', '.join(self._imported_again)}")
         if restore.withheld:
             print(f"regent: %recover loads the last saved values of {', '.join(restore.withheld)}")
 
@@ -285,14 +358,28 @@ class Session:
         _print_reasons("not restored", self._restore.recover(names), sys.stderr)
 
     def _warn(self, problems: dict[str, str]) -> None:
-        """Warns once per variable and reason, but not about the closed file that every `with open(…)` leaves, or a save that is due."""
+        """Warns a notebook that has opted in, once per variable and reason. A due save is normal."""
+        if not self._is_enabled:
+            return
         current = {name: reason for name, reason in problems.items() if name == EVERYTHING or name in self._ids}
-        new = {name: reason for name, reason in current.items() if reason not in (self._warned.get(name), CLOSED_FILE, UNSAVED)}
+        new = {name: reason for name, reason in current.items() if reason not in (self._warned.get(name), *EXPECTED, UNSAVED)}
         self._warned = current
         _print_reasons("not saved", new, sys.stderr)
         if self._scheduler.is_large and not self._has_announced_large:
             self._has_announced_large = True
             print("regent: the variables are large, so they are now saved in the background, seconds after each cell", file=sys.stderr)
+
+
+def _mark_as_loaded(extensions: Any) -> None:
+    """`%unload_ext regent` needs the mark. With it, IPython would answer `%load_ext regent` with a complaint instead of opting in."""
+    load = extensions.load_extension
+
+    def load_extension(name: str) -> object:
+        extensions.loaded -= {"regent"} & {name}
+        return load(name)
+
+    extensions.loaded.add("regent")
+    extensions.load_extension = load_extension
 
 
 def _print_reasons(label: str, reasons: dict[str, str], file: Any) -> None:

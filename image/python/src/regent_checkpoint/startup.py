@@ -1,5 +1,6 @@
 """Starts checkpoints in any Python environment, or tells the user why that fails. This module must run on unsupported versions too."""
 
+import os
 import sys
 from glob import glob
 from importlib.machinery import PathFinder
@@ -39,7 +40,8 @@ def is_users_cell(info: Any) -> bool:
 
 
 def _report(shell: Any, reason: str) -> None:
-    pending = [reason]
+    """Only a notebook that has variables to lose is told in a cell."""
+    pending = [reason] if os.path.exists(regent.FOLDER / f"{regent.kernel_id()}.pickle") else []
 
     def warn(info: object) -> None:
         if pending and is_users_cell(info):

@@ -4,6 +4,7 @@ Whether a kernel's variables are saved. The kernel writes this to the share, whe
     state       off, saving, saved, partial or failed
     cell        the last saved cell, if the state is saved or partial
     problems    reasons by variable; the key * stands for all of them
+    size        the bytes of the saved variables, if the state is saved or partial
 """
 
 from __future__ import annotations
@@ -19,6 +20,7 @@ from typing import TypedDict
 
 import regent
 
+from . import room
 from .threads import UntracedThread
 
 # Consecutive cells share one write.
@@ -30,10 +32,11 @@ class Status(TypedDict):
     state: str
     cell: int | None
     problems: dict[str, str]
+    size: int | None
 
 
 def failed(reason: str) -> Status:
-    return Status(state="failed", cell=None, problems={"*": reason})
+    return Status(state="failed", cell=None, problems={"*": reason}, size=None)
 
 
 def _path(kernel_id: str) -> Path:
@@ -44,9 +47,13 @@ def read_status(kernel_id: str) -> Status:
     """Raises OSError if the share fails."""
     try:
         with _path(kernel_id).open("rb") as file:
-            return json.loads(file.readline())
+            status: Status = json.loads(file.readline())
+        if status["state"] in ("saved", "partial") and _path(kernel_id).with_name(room.DROPPED).exists():
+            problems = status["problems"] | {"large variables": room.REASON}
+            return Status(state="partial", cell=status["cell"], problems=problems, size=None)
+        return status
     except (FileNotFoundError, NotADirectoryError, ValueError):
-        return Status(state="off", cell=None, problems={})
+        return Status(state="off", cell=None, problems={}, size=None)
 
 
 class StatusWriter(UntracedThread):

@@ -5,6 +5,7 @@ A kernel's checkpoint on the share.
     ID.data/snapshot    the latest complete snapshot
     ID.data/withheld    the entries that the last restore left out
     ID.data/status      see status.py
+    ID.data/dropped     exists from the deletion of the chunks by room.py until the next save
     ID.data/SHA256      chunks, which snapshots share
 
 No file stays open, because a kernel with open files does not survive a remount.
@@ -14,7 +15,6 @@ import errno
 import hashlib
 import os
 import pickle
-import shutil
 import socket
 import time
 import zlib
@@ -27,6 +27,7 @@ from typing import Any, BinaryIO
 import regent
 from regent_jupyter.container.share import is_outage
 
+from . import room
 from .records import Chunk, Head, Snapshot
 from .streams import CHUNK_BYTES
 
@@ -34,8 +35,8 @@ FORMAT = 2
 EXPIRY_S = 30 * 24 * 3600
 RETRY_S = 5
 HEAD_BLOCK_BYTES = 16 << 10
-# Chunks leave a tenth of the share free for notebooks, up to this size.
-RESERVE_BYTES = 1 << 30
+# A snapshot up to this size may use the share's reserve.
+SMALL_SNAPSHOT_BYTES = 256 << 10
 
 
 class Store:
@@ -83,11 +84,18 @@ class Store:
             with suppress(OSError):
                 path.unlink()
 
+    def is_intact(self) -> bool:
+        """False after another process has deleted the checkpoint or its chunks."""
+        return os.path.exists(self._data / "snapshot") and not os.path.exists(self._data / room.DROPPED)
+
     def read_snapshot(self, name: str = "snapshot") -> Snapshot:
         return _decode(self._data / name) or Snapshot()
 
     def write_snapshot(self, snapshot: Snapshot, name: str = "snapshot") -> None:
-        _outlasting_outage(lambda: self._replace(name, _encode(snapshot)))
+        data = _encode(snapshot)
+        if len(data) > SMALL_SNAPSHOT_BYTES and name == "snapshot":
+            _outlasting_outage(lambda: self._require_free(len(data)))
+        _outlasting_outage(lambda: self._replace(name, data))
         # This commits the rename. GlusterFS ignores the sync of a directory.
         with suppress(OSError):
             _sync(self._data / name)
@@ -95,7 +103,10 @@ class Store:
     def read_chunk(self, chunk: Chunk) -> bytes:
         if isinstance(chunk, bytes):
             return chunk
-        data = (self._data / chunk).read_bytes()
+        try:
+            data = (self._data / chunk).read_bytes()
+        except FileNotFoundError:
+            raise ValueError(room.REASON if (self._data / room.DROPPED).exists() else "the saved data is missing") from None
         if hashlib.sha256(data).hexdigest() != chunk:
             # A later snapshot of the same value must not reuse it.
             (self._data / chunk).unlink()
@@ -121,8 +132,7 @@ class Store:
 
     def usable_bytes(self) -> int:
         """Negative if the free space is below the reserve."""
-        total, _, free = shutil.disk_usage(self.folder)
-        return free - min(total // 10, RESERVE_BYTES)
+        return room.usable_bytes(self.folder)
 
     def _require_free(self, size: int) -> None:
         if size > max(0, self.usable_bytes()):

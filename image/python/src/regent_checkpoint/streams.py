@@ -6,6 +6,7 @@ from collections.abc import Callable
 from typing import TYPE_CHECKING
 
 from .records import Chunk
+from .secrets import Scanner
 
 if TYPE_CHECKING:
     from typing_extensions import Buffer
@@ -15,11 +16,14 @@ INLINE_BYTES = 64 << 10
 
 
 class ChunkWriter:
+    """Every byte of a variable passes through here, so this raises SecretError before it stores a secret."""
+
     def __init__(self, write_chunk: Callable[[memoryview], str]) -> None:
         self.size = 0
         self._write_chunk = write_chunk
         self._chunks: list[Chunk] = []
         self._pending = bytearray()
+        self._scanner = Scanner()
 
     def write(self, data: "Buffer") -> None:
         view = pickle.PickleBuffer(data).raw()
@@ -27,7 +31,9 @@ class ChunkWriter:
         if len(view) >= CHUNK_BYTES:
             # A large buffer starts a chunk, so that its chunks do not depend on what precedes it.
             self.flush()
-            self._chunks += [self._write_chunk(view[start : start + CHUNK_BYTES]) for start in range(0, len(view), CHUNK_BYTES)]
+            for start in range(0, len(view), CHUNK_BYTES):
+                self._scanner.check(piece := view[start : start + CHUNK_BYTES])
+                self._chunks.append(self._write_chunk(piece))
             return
         self._pending += view
         if len(self._pending) >= CHUNK_BYTES:
@@ -36,6 +42,7 @@ class ChunkWriter:
     def flush(self) -> list[Chunk]:
         """Returns all chunks so far."""
         pending, self._pending = self._pending, bytearray()
+        self._scanner.check(memoryview(pending))
         if len(pending) > INLINE_BYTES:
             self._chunks.append(self._write_chunk(memoryview(pending)))
         elif pending:

@@ -9,6 +9,8 @@ import time
 from .headroom import SMALL_BYTES, Headroom
 
 WAIT_S = 0.02
+# A longer step is a library's call or a garbage collection, whose time is spent already.
+STEP_S = 0.03
 
 
 class Stage(enum.IntEnum):
@@ -41,6 +43,8 @@ class Task:
         self.name, self.stage, self.headroom = name, stage, headroom
         self.started_at = self.progressed_at = math.inf
         self.is_abandoned = False
+        # Its processor time in all, and without the excess of long steps. Unlike elapsed time, these do not depend on the host's load.
+        self.cpu_s = self.stepped_s = self._cpu_at = 0.0
         # How much it has read from memory that can change unnoticed, such as a writable mapping.
         self.shared_bytes = 0
         self._ignores_memory = ignores_memory
@@ -50,7 +54,7 @@ class Task:
 
     def begin(self) -> None:
         self.started_at = self.progressed_at = time.monotonic()
-        self._thread_id = threading.get_ident()
+        self._thread_id, self._cpu_at = threading.get_ident(), time.thread_time()
         running.add(self)
 
     def interrupt(self) -> None:
@@ -58,6 +62,8 @@ class Task:
         ctypes.PyDLL(None).PyThreadState_SetAsyncExc(ctypes.c_ulong(self._thread_id), ctypes.py_object(Abandoned))
 
     def tick(self) -> None:
+        step_s = time.thread_time() - self._cpu_at
+        self._cpu_at, self.cpu_s, self.stepped_s = self._cpu_at + step_s, self.cpu_s + step_s, self.stepped_s + min(step_s, STEP_S)
         self._object_id = 0
         self.allocate(0)
 

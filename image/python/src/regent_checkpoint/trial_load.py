@@ -1,7 +1,8 @@
 """
 The process that trials.py starts. For each variable it prints the JSON line [name], and after loading it [name, failure or null].
 
-It exits before any side effect outside itself, and when memory runs low. That trial is inconclusive, and reports no failure.
+It exits before any side effect that Python audits, and when memory runs low. That trial is inconclusive, and reports no failure. So is one
+that needs a module of the user, whose import can have any effect.
 """
 
 import gc
@@ -15,6 +16,7 @@ from typing import NoReturn
 
 from . import memory
 from .loading import Loader
+from .origins import UsersCode, refusing_users_modules
 from .records import describe, reachable
 from .store import Store
 from .threads import start_thread
@@ -54,7 +56,10 @@ def main(folder: str, kernel_id: str, names: list[str]) -> NoReturn:
     sys.addaudithook(refuse_side_effects)
     for name in names:
         report(name)
-        report(name, _load(loader, name))
+        failure = None
+        with suppress(UsersCode), refusing_users_modules():
+            failure = _load(loader, name)
+        report(name, failure)
     os._exit(0)
 
 
@@ -69,6 +74,6 @@ def _load(loader: Loader, name: str) -> str | None:
         namespace[name] = loader.load(name)
     except BaseException as error:
         # A restore would also have the other variables, and the submodules that the notebook has imported.
-        lacks_context = isinstance(error, NameError) or (isinstance(error, AttributeError) and str(error).startswith("module "))
+        lacks_context = isinstance(error, NameError | UsersCode) or (isinstance(error, AttributeError) and str(error).startswith("module "))
         return None if lacks_context or name not in snapshot.entries else describe(error)
     return None

@@ -1,4 +1,4 @@
-"""Has small new values loaded in another process, so that the user hears of a broken one before it matters."""
+"""Has small values loaded in another process, so that a requested save also names the ones that a restore would lose."""
 
 import json
 import os
@@ -10,8 +10,7 @@ from contextlib import suppress
 from dataclasses import dataclass
 
 from . import memory, startup
-from .attempt import LARGE_BYTES
-from .drafts import Draft
+from .drafts import LARGE_BYTES, Draft
 from .processes import kill, spawn_python
 from .records import EVERYTHING, Entry, Snapshot
 from .store import Store
@@ -31,7 +30,6 @@ main(order["folder"], order["kernel"], order["names"])
 
 @dataclass
 class _Result:
-    unproven: set[str]
     entries: dict[str, Entry]
     failure: str | None
 
@@ -57,29 +55,26 @@ class Trials:
             if result.failure and name in snapshot.entries and result.entries == _entries(snapshot, name)
         }
 
-    def run(self, snapshot: Snapshot, drafts: dict[str, Draft], delay_s: float, is_superseded: Callable[[], bool]) -> None:
-        """A trial imports libraries, so a value that has loaded is tried again only if it holds other classes."""
+    def run(self, snapshot: Snapshot, drafts: dict[str, Draft], is_cancelled: Callable[[], bool]) -> None:
+        self._results = {}
         pending: dict[str, _Result] = {}
         for name in filter(drafts.__contains__, snapshot.entries):
-            entries, last = _entries(snapshot, name), self._results.get(name)
-            unproven = {kind for other in entries.keys() & drafts.keys() for kind in drafts[other].unproven}
-            is_known = last and (last.entries == entries if last.failure else unproven <= last.unproven)
+            entries = _entries(snapshot, name)
+            is_unproven = any(drafts[other].unproven for other in entries.keys() & drafts.keys())
             needs_kernel = any(EVERYTHING in entry.uses for entry in entries.values())
-            if unproven and not is_known and not needs_kernel and sum(entry.size for entry in entries.values()) <= LARGE_BYTES:
-                pending[name] = _Result(unproven, entries, None)
-        start = time.monotonic() + delay_s
+            if is_unproven and not needs_kernel and sum(entry.size for entry in entries.values()) <= LARGE_BYTES:
+                pending[name] = _Result(entries, None)
+        deadline = time.monotonic() + TIMEOUT_S
+
+        def should_stop() -> bool:
+            return is_cancelled() or time.monotonic() > deadline
+
         with suppress(OSError, ValueError):
-            while pending and not is_superseded() and time.monotonic() < start + TIMEOUT_S:
-                if time.monotonic() < start:
-                    time.sleep(memory.POLL_S)
-                elif memory.available_bytes() < 2 * memory.RESERVE_BYTES:
-                    return
-                else:
-                    failures = self._load(list(pending), lambda: is_superseded() or time.monotonic() > start + TIMEOUT_S)
-                    # Without an answer, the first variable is inconclusive, and must not hold up the others.
-                    for name, failure in (failures or ({} if is_superseded() else {next(iter(pending)): None})).items():
-                        result = self._results[name] = pending.pop(name)
-                        result.failure = failure
+            while pending and not should_stop() and memory.available_bytes() >= 2 * memory.RESERVE_BYTES:
+                # Without an answer, the first variable is inconclusive, and must not hold up the others.
+                for name, failure in (self._load(list(pending), should_stop) or {next(iter(pending)): None}).items():
+                    result = self._results[name] = pending.pop(name)
+                    result.failure = failure
 
     def _load(self, names: list[str], should_stop: Callable[[], bool]) -> dict[str, str | None]:
         """Returns the failure, or None, for the variables that the process has reached."""

@@ -12,23 +12,35 @@ from .task import Abandoned
 
 
 class Writer:
-    def __init__(self, store: Store, head: Head, is_urgent: bool, tick: Callable[[], None], on_commit: Callable[[Snapshot], None]) -> None:
-        """`tick` precedes each write, and may raise Abandoned."""
+    def __init__(
+        self,
+        store: Store,
+        head: Head,
+        is_urgent: bool,
+        tick: Callable[[], None],
+        on_commit: Callable[[Snapshot], None],
+        before_large: Callable[[], None],
+    ) -> None:
+        """`tick` precedes each write, and `before_large` the large variables of a batch. Both may raise Abandoned."""
         store.forget_files()
         self.snapshot = self._previous = store.read_snapshot()
-        self._store, self._head, self._tick, self._on_commit = store, head, tick, on_commit
+        self._store, self._head, self._tick, self._on_commit, self._before_large = store, head, tick, on_commit, before_large
         self._is_urgent = is_urgent
         self._entries: dict[str, Entry] = {}
-        self._needs: dict[str, set[str]] = {}
+        self._drafts: dict[str, Draft] = {}
         self._failures: dict[str, str] = {}
 
     def write(self, batch: Batch) -> None:
-        """Writes the small variables first. Raises OSError if the snapshot cannot be committed."""
-        self._needs |= {name: draft.needs for name, draft in batch.drafts.items()}
-        for index, (name, draft) in enumerate(sorted(batch.drafts.items(), key=lambda item: item[1].size)):
-            if index and draft.size > COPY_BYTES:
+        """Commits the small variables first. Raises OSError if the snapshot cannot be committed."""
+        self._drafts |= batch.drafts
+        for name in batch.small:
+            self._write_draft(name, batch.drafts[name])
+        for index, name in enumerate(batch.rest):
+            if batch.drafts[name].size > COPY_BYTES if index else batch.small:
                 self._commit(batch.failures)
-            self._write_draft(name, draft)
+            if not index:
+                self._before_large()
+            self._write_draft(name, batch.drafts[name])
         self._commit(batch.failures)
 
     def _write_draft(self, name: str, draft: Draft) -> None:
@@ -57,12 +69,13 @@ class Writer:
     def _commit(self, failures: dict[str, str]) -> None:
         fresh = Snapshot(self._head, omitted=dict.fromkeys(self._head.objects, UNSAVED) | failures | self._failures)
         # These are in the order of pickling, so an entry follows those that it needs.
-        for name, needs in self._needs.items():
-            if missing := needs - fresh.entries.keys():
+        for name, draft in self._drafts.items():
+            if missing := draft.needs - fresh.entries.keys():
                 fresh.omitted[name] = fresh.omitted[min(missing)]
             elif name in self._entries:
                 fresh.entries[name] = self._entries[name]
                 del fresh.omitted[name]
+        fresh.unwritten = {name: draft.needs | draft.uses for name, draft in self._drafts.items() if name in fresh.omitted}
         snapshot = merge(self._previous, fresh, prefers_fresh=self._is_urgent)
         if snapshot == self.snapshot:
             return

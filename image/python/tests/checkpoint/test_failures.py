@@ -23,16 +23,15 @@ writes = Reduces(lambda: (open, ("written", "w")))
 answer, after = 42, [before]
 """
     kernel = node.kernel(LOAD, broken)
-    kernel.wait_for_background_save()
-    assert listed(kernel.output + kernel.run("pass"), "not saved") == {"unloadable", "exits_saving", "crashes_loading"}
+    assert listed(kernel.output, "not saved") == {"unloadable", "exits_saving", "crashes_loading", "writes"}
+    assert kernel.save().keys() == {"unloadable", "exits_saving", "crashes_loading"}
+    assert listed(kernel.run("pass"), "not saved") == {"unloadable", "exits_saving", "crashes_loading"}
     assert kernel.run("pass") == ""
     until(lambda: kernel.wait_for_status("partial").keys() == {"unloadable", "exits_saving", "crashes_loading"})
     assert not (node.home / "written").exists(), "the trial load has no side effects"
     with pytest.raises(KernelDiedError):
         kernel.fail_over()
-    kernel.kill()
-    kernel.start()
-    assert listed(kernel.run("pass")) == {"unloadable", "exits_saving", "crashes_loading"}
+    assert listed(kernel.restart_after_crash()) == {"unloadable", "exits_saving", "crashes_loading"}
     assert kernel.value("answer, after, after[0] is before") == (42, [[1]], True)
 
 

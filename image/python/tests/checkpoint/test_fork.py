@@ -1,7 +1,7 @@
 """A save neither runs fork handlers nor depends on threads surviving a fork. A cell can still fork."""
 
 import pytest
-from support.checkpoint_kernel import GATE, LOAD, REDUCES, listed, until
+from support.checkpoint_kernel import GATE, LOAD, REDUCES, TRUST_NOTEBOOK, listed, until
 
 from regent_checkpoint.store import Store
 
@@ -40,6 +40,7 @@ setattr(string, "_pool", ThreadPoolExecutor(1)); string._pool.submit(int).result
 pooled = Reduces(lambda: (list, (string._pool.submit(range, 2).result(),)))
 large = bytearray(20 << 20)
 """
+    node.prelude = TRUST_NOTEBOOK
     kernel = node.kernel(LOAD, REDUCES + setup)
     kernel.wait_for_background_save()
     assert listed(kernel.fail_over()) == set()

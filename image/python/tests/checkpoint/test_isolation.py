@@ -1,7 +1,7 @@
 """Pickling runs in the kernel. A variable that is slow or crashes costs no other, and the notebook does not notice a save."""
 
 import pytest
-from support.checkpoint_kernel import LOAD, REDUCES, listed, reasons, until
+from support.checkpoint_kernel import LOAD, REDUCES, TRUST_NOTEBOOK, listed, reasons, until
 
 from regent_checkpoint.store import Store
 
@@ -16,6 +16,11 @@ ANNOUNCE_WAIT = """
 (lambda cls: setattr(cls, "cell_started", lambda *arguments, real=cls.cell_started: open("waiting", "w") and real(*arguments)))(
     __import__("regent_checkpoint.scheduler").scheduler.Scheduler)
 """
+
+
+@pytest.fixture(autouse=True)
+def trust_notebook(node):
+    node.prelude = TRUST_NOTEBOOK
 
 
 def test_a_move_saves_the_other_variables_while_some_hang_and_can_be_interrupted(node):
@@ -50,7 +55,7 @@ def test_a_crash_during_a_move_keeps_what_was_saved_and_names_the_rest(node):
     assert unsaved().keys() == {"crashes"}
     # Jupyter restarts the kernel before the container is removed.
     kernel.kill()
-    kernel.start()
+    kernel.start(REGENT_RESTORE="1")
     assert listed(kernel.fail_over()) == {"crashes"}
     assert kernel.value("first, plain, number") == ([], [1], 1)
 
@@ -61,9 +66,7 @@ def test_a_kernel_that_a_checkpoint_has_crashed_restarts_with_its_variables_once
     kernel.wait_for_background_save()
     kernel.client.execute("crashes = Reduces(lambda: os._exit(1))")
     kernel.wait_for_exit()
-    kernel.kill()
-    kernel.start()
-    assert reasons(kernel.run("pass"))["crashes"] == "the kernel died while saving it"
+    assert reasons(kernel.restart_after_crash())["crashes"] == "the kernel died while saving it"
     assert kernel.value("kept") == [1]
     kernel.wait_for_background_save()
     kernel.kill()
@@ -188,7 +191,7 @@ def test_a_raised_recursion_limit_does_not_crash_python_3_10(node, old_launcher)
 
 @pytest.mark.slow
 def test_pickling_code_that_loops_for_ever_is_stopped(node):
-    node.prelude = "import regent_checkpoint.scheduler as scheduler; scheduler.STALL_S = 2"
+    node.prelude += "import regent_checkpoint.scheduler as scheduler; scheduler.STALL_S = 2"
     spin = "def spin():\n  try:\n    while True: pass\n  finally: open('stopped', 'w')\n"
     kernel = node.kernel(LOAD, REDUCES + spin + "endless = Reduces(spin)")
     assert kernel.wait_for_status("partial") == {"endless": "pickling it made no progress"}

@@ -49,11 +49,12 @@ def change(): indirect.append(2)
 
 @pytest.mark.slow
 def test_a_large_save_does_not_compete_with_a_short_cell(node):
-    kernel = node.kernel(LOAD, GATE, "data = bytearray(5 << 20)")
+    chunks = "def chunks(): return set(glob.glob('.regent/variables/*/' + '?' * 64))"
+    kernel = node.kernel(LOAD, f"import glob, time; data = bytearray(5 << 20)\n{chunks}")
     kernel.wait_for_background_save()
     # Both cells are queued, as by Run All.
-    kernel.client.execute("data[0] = 1; open('hold', 'w').close(); time.sleep(0.5)")
-    kernel.run("time.sleep(2.5); competed = os.path.exists('held'); os.unlink('hold')")
+    kernel.client.execute("data[0] = 1; before = chunks(); time.sleep(0.5)")
+    kernel.run("time.sleep(2.5); competed = chunks() != before")
     kernel.wait_for_background_save()
     assert listed(kernel.fail_over()) == set()
     assert kernel.value("competed, data[0]") == (False, 1)

@@ -1,7 +1,7 @@
 """The frozen image of a kernel shares some mappings with it, and therefore sees later writes to these."""
 
 import pytest
-from support.checkpoint_kernel import GATE, LOAD, REDUCES, reasons, until
+from support.checkpoint_kernel import GATE, LOAD, REDUCES, TRUST_NOTEBOOK, reasons, until
 
 SETUP = """
 import ctypes, mmap, multiprocessing, numpy, pickle
@@ -28,7 +28,7 @@ def crash_in_cell_4(kernel, change):
 
 @pytest.fixture(autouse=True)
 def no_delay(node):
-    node.prelude = "import regent_checkpoint.attempt as attempt; attempt.BUSY_DELAY_S = 0\n"
+    node.prelude = TRUST_NOTEBOOK + "import regent_checkpoint.attempt as attempt; attempt.BUSY_DELAY_S = 0\n"
 
 
 @pytest.mark.parametrize(
@@ -42,7 +42,6 @@ def no_delay(node):
     ids=["RawArray", "anonymous mapping", "private mapping of a file", "buffer of another library"],
 )
 def test_a_background_save_does_not_get_the_next_cells_values(node, create, change):
-    node.prelude += "import regent_checkpoint.scheduler as scheduler; scheduler.BUDGET_S = 100"
     kernel = node.kernel(LOAD, GATE + REDUCES + SETUP, f"open('hold', 'w'); {create}")
     assert crash_in_cell_4(kernel, change) == {}
     assert kernel.value("set(bytes(values)), len(values) == SIZE") == ({1}, True)
@@ -84,7 +83,6 @@ def read_only():
 @pytest.mark.slow
 def test_a_large_read_only_file_is_saved_beside_a_long_cell(node):
     node.prelude += "import regent_checkpoint.capture as capture; capture.SHARED_COPY_BYTES = 1 << 20\n"
-    node.prelude += "import regent_checkpoint.scheduler as scheduler; scheduler.BUDGET_S = 100"
     kernel = node.kernel(LOAD, GATE + SETUP + READ_ONLY, "open('hold', 'w'); values = read_only()")
     assert crash_in_cell_4(kernel, "pass") == {}
     assert kernel.value("set(bytes(values)), len(values) == SIZE") == ({1}, True)
@@ -93,6 +91,8 @@ def test_a_large_read_only_file_is_saved_beside_a_long_cell(node):
 @pytest.mark.slow
 @pytest.mark.parametrize(("change", "lost"), [("pass", set()), ("with open('data', 'rb+') as file: file.write(b'2')", {"values"})])
 def test_only_a_change_of_its_file_outdates_a_read_only_mapping(node, change, lost):
+    # Unlike ctypes and mmap, the libraries that they stand for expose no variable.
+    node.prelude += "import re, regent_checkpoint.changes as changes; changes.KEEPERS.clear(); changes.CALLBACKS = re.compile('(?!)')"
     kernel = node.kernel(LOAD, GATE + SETUP + READ_ONLY, "values = read_only()")
     kernel.wait_for_background_save()
     kernel.run(f"open('hold', 'w')\n{change}")

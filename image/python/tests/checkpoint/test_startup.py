@@ -7,7 +7,7 @@ import venv
 from pathlib import Path
 
 import pytest
-from support.checkpoint_kernel import LOAD, listed
+from support.checkpoint_kernel import LOAD, TRUST_NOTEBOOK, listed
 
 
 @pytest.fixture
@@ -44,7 +44,15 @@ def test_the_setting_turns_checkpoints_on_until_the_extension_is_unloaded(node):
     kernel.wait_for_status("saved")
     kernel.run("%unload_ext regent")
     kernel.wait_for_status("off")
-    assert (kernel.value("data"), os.listdir(node.folder)) == ([1], [])
+    assert (kernel.value("data"), os.listdir(node.folder)) == ([1], ["notebook.pickle"])
+    assert kernel.fail_over() + kernel.run("data = [2]") == ""
+    assert (kernel.fail_over(), kernel.value("'data' in globals()")) == ("", False)
+    kernel.run("moved = [3]")
+    kernel.save_for_move()
+    assert (listed(kernel.fail_over()), kernel.value("moved")) == (set(), [3])
+    assert (kernel.fail_over(), kernel.value("'moved' in globals()"), kernel.status()["state"]) == ("", False, "off")
+    assert kernel.run(f"{LOAD}\ndata = [4]") == ""
+    assert (listed(kernel.fail_over()), kernel.value("data")) == (set(), [4])
 
 
 def stop_in_reduce(kernel):
@@ -60,6 +68,7 @@ def stop_in_reduce(kernel):
 
 @pytest.mark.slow
 def test_saves_continue_under_the_debugger_and_ignore_its_breakpoints(node):
+    node.prelude = TRUST_NOTEBOOK
     kernel = node.kernel(LOAD)
     stop_in_reduce(kernel)
     assert kernel.save() == {}

@@ -35,6 +35,8 @@ class Reduces:
     def __init__(self, reduce): self.reduce = reduce
     def __reduce__(self): return self.reduce()
 """
+# A prelude after which the notebook's classes stand for those of a tested library, whose pickling code runs after every cell.
+TRUST_NOTEBOOK = "import regent_checkpoint.hooks as hooks; hooks.TESTED_PACKAGES.add('__main__')\n"
 
 
 class KernelDiedError(Exception):
@@ -67,6 +69,7 @@ class Node:
         self.hold, self.held = self.home / "hold", self.home / "held"
         # Variables for each kernel, and code that it runs before IPython starts.
         self.environment, self.prelude = {}, ""
+        self.is_supervised = True
         self.id = uuid.uuid4().hex
         self._kernels = []
         for folder in (self.home, root / "tmp", root / "etc/regent"):
@@ -109,7 +112,7 @@ class Kernel:
     def start(self, **environment):
         node = self._node
         # Abstract sockets need neither a free port nor a short path.
-        info = {"transport": "ipc", "ip": f"@regent-test-{uuid.uuid4().hex}", "key": uuid.uuid4().hex}
+        info = {"transport": "ipc", "ip": f"@regent-test-{uuid.uuid4().hex}", "key": uuid.uuid4().hex, "is_supervised": node.is_supervised}
         info |= {f"{name}_port": port for port, name in enumerate(("shell", "iopub", "stdin", "control", "hb"), 1)}
         connection = node.root / f"tmp/kernel-{self._id}.json"
         connection.unlink(missing_ok=True)
@@ -153,6 +156,12 @@ class Kernel:
         """Returns the report of the restore."""
         self.kill()
         return self.start_elsewhere()
+
+    def restart_after_crash(self):
+        """Returns the report of the restore. The server sets this variable for a kernel that it did not stop."""
+        self.kill()
+        self.start(REGENT_RESTORE="1")
+        return self.run("pass")
 
     def start_elsewhere(self):
         self._node.replace_container()

@@ -1,11 +1,12 @@
 """Notebooks as text, and the checkpoints that releases wrote. See checkpoint/releases/README.md."""
 
 import json
+import re
 import tarfile
 from pathlib import Path
 from typing import NamedTuple
 
-from support.checkpoint_kernel import LOAD, listed
+from support.checkpoint_kernel import LOAD, TIMEOUT_S, listed
 
 FOLDER = Path(__file__).parents[1] / "checkpoint"
 RELEASES = sorted(path.name.removesuffix(".tar.gz") for path in FOLDER.glob("releases/*.tar.gz"))
@@ -24,6 +25,19 @@ def read_notebook(name):
         probes=[line[2:] for line in lines if line.startswith("? ")],
         lost={name for line in lines if line.startswith("! ") for name in line.split()[1:]},
     )
+
+
+def outputs_of(kernel, cell):
+    """Everything that the cell shows, without addresses, times and the names of temporary files."""
+    shown = {}
+
+    def collect(message):
+        content = message["content"]
+        text = content.get("text") or content.get("data", {}).get("text/plain") or content.get("evalue") or ""
+        shown[key] = shown.get(key := content.get("name", message["msg_type"]), "") + text
+
+    kernel.client.execute_interactive(cell, timeout=TIMEOUT_S, output_hook=collect, stop_on_error=False)
+    return {key: re.sub(r"0x\w+|(CPU times|Wall time).*|/\S+/ipykernel_\S+", "", text) for key, text in shown.items()}
 
 
 def compare_with_undisturbed_kernel(node, other_launcher, notebook):

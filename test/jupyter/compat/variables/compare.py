@@ -1,4 +1,4 @@
-"""compare.py LIBRARY: checks that Regent restores what cloudpickle restores, for one entry of libraries.toml."""
+"""compare.py LIBRARY: checks for one entry of libraries.toml that a save changes no result, and that it keeps what cloudpickle keeps."""
 
 import sys
 import tempfile
@@ -6,11 +6,13 @@ import tomllib
 from contextlib import closing, suppress
 from pathlib import Path
 
-from support.checkpoint_kernel import LOAD, Launcher, Node, listed
+from support.checkpoint_kernel import Launcher, Node, listed
+from support.checkpoint_notebooks import outputs_of
 
 CASE = tomllib.loads(Path(__file__).with_name("libraries.toml").read_text())[sys.argv[1]]
 # The ballast makes a checkpoint freeze the memory.
-SAMPLES = "import numpy as np; X = np.random.default_rng(0).random((200, 4)); y = (X[:, 0] > 0.5).astype(int); ballast = np.ones(3 << 20)"
+SAMPLES = "import numpy as np; np.random.seed(0); X = np.random.default_rng(0).random((200, 4)); y = (X[:, 0] > 0.5).astype(int)"
+SAMPLES += "; ballast = np.ones(3 << 20)"
 MODULES = "{name: value.__name__ for name, value in list(globals().items()) if type(value) is type(np) and name[0] != '_'}"
 
 
@@ -33,19 +35,21 @@ def kept_by_cloudpickle(node, kernel, expected):
 
 
 def compare(node, other_launcher):
-    kernel = node.kernel(LOAD, SAMPLES, CASE["cell"])
+    with closing(Node(node.root / "plain", node.launcher)) as other:
+        other.environment = node.environment
+        plain = other.kernel(SAMPLES)
+        shown, expected = outputs_of(plain, CASE["cell"]), probe(plain, CASE["probes"])
+    node.enable_for_all()
+    kernel = node.kernel(SAMPLES)
+    assert (found := outputs_of(kernel, CASE["cell"])) == shown, (found, shown)
     kernel.wait_for_background_save()
-    output = kernel.output + kernel.run("pass")
-    kernel.wait_for_background_save()
-    assert "fork" not in output.lower(), output
-    expected = probe(kernel, CASE["probes"])
+    assert (found := probe(kernel, CASE["probes"])) == expected, (found, expected)
     launcher, node.launcher = node.launcher, other_launcher
     kept = kept_by_cloudpickle(node, kernel, expected)
     assert kept, "the entry tests nothing"
     report = kernel.fail_over()
     lost = listed(report)
     assert lost <= expected.keys() - kept, report
-    assert lost == listed(output, "not saved"), output + report
     expected = {name: value for name, value in expected.items() if name not in lost}
     assert (found := probe(kernel, expected)) == expected, (found, expected)
     # The probes have used the restored objects, and a planned move now starts without a checkpoint.

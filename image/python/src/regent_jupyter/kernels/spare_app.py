@@ -27,6 +27,7 @@ PRELOADED = (
     "sqlite3",
     "tornado.platform.asyncio",
     "regent",
+    "regent_checkpoint.session",
     "regent_history",
     "regent_remount",
     "regent_jupyter.container.refusals",

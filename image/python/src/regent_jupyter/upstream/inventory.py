@@ -116,6 +116,7 @@ ASSIGNED = (
     Use("jupyter_config.py", _SERVER, "contents_manager_class terminado_settings"),
     Use("jupyter_config.py", _CONTENTS, "always_delete_dir delete_to_trash"),
     Use("jupyter_config.py", "nbformat.sign:NotebookNotary", "secret store_factory"),
+    Use("regent.py", "ipykernel.kernelbase:Kernel", "getpass"),
     Use("regent_etcd.py", "http.client:HTTPConnection", "sock"),
     Use("regent_standby.py", "jupyterlab.labapp:LabApp", "serverapp_class"),
 )

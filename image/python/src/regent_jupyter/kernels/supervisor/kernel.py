@@ -125,7 +125,7 @@ class Kernel(Hosted):
         notebook = request["env"].get("JPY_SESSION_NAME", "")
         file = RUNTIME / f"kernel-{self.id}.json"
         command = [word.replace("{connection_file}", str(file)) for word in request["command"]]
-        channels = Channels(file, {"kernel_name": self.record["name"], "jupyter_session": notebook})
+        channels = Channels(file, {"kernel_name": self.record["name"], "jupyter_session": notebook, "is_supervised": True})
         self._report = KillReport(notebook)
         try:
             self.child = await self._launcher.launch(command, request["env"], request["cwd"])

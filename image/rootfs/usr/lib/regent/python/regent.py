@@ -1,11 +1,13 @@
 """
-`%load_ext regent`: checkpoints a notebook's variables to the share, and restores them in the kernel's next container.
+Checkpoints a notebook's variables to the share, and restores them in the kernel's successor.
 
 Every kernel imports this module, so regent_checkpoint is imported only on use.
 """
 
 from __future__ import annotations
 
+import functools
+import json
 import os
 import shutil
 import sys
@@ -19,20 +21,45 @@ SETTING = Path("/etc/regent/checkpoints")
 # %reload_ext runs this module again.
 if "_session" not in globals():
     _kernel_id = ""
+    _is_supervised = False
     _initial_environment: dict[str, str] = {}
     _session: Any = None
+    _secrets: frozenset[str] = frozenset()
 
 
 def startup_extensions() -> list[str]:
     """Called by IPython's configuration, before user code can change the arguments or the environment."""
-    global _kernel_id, _initial_environment
+    global _kernel_id, _is_supervised, _initial_environment
     _initial_environment = dict(os.environ)
-    for name in map(os.path.basename, sys.argv):
-        if name.startswith("kernel-") and name.endswith(".json"):
-            _kernel_id = name.removeprefix("kernel-").removesuffix(".json")
+    for name in os.environ.get("REGENT_SECRET_NAMES", "").split(","):
+        _add_secret(os.environ.get(name, ""))
+    _watch_getpass()
+    for path in map(Path, sys.argv):
+        if path.name.startswith("kernel-") and path.suffix == ".json":
+            _kernel_id = path.stem.removeprefix("kernel-")
+            with suppress(OSError, ValueError):
+                _is_supervised = json.loads(path.read_bytes()).get("is_supervised") is True
     files = (FOLDER / f"{_kernel_id}.pickle", FOLDER / f"{_kernel_id}.data")
-    is_needed = _kernel_id and (is_on_for_all() or any(map(_may_exist, files)))
+    is_needed = _kernel_id and (is_on_by_default() or any(map(_may_exist, files)))
     return ["regent_checkpoint"] if is_needed else []
+
+
+def _add_secret(value: str) -> str:
+    global _secrets
+    _secrets |= {value.strip()} - {""}
+    return value
+
+
+def _watch_getpass() -> None:
+    """Even a kernel without checkpoints is saved before a planned move."""
+    kernel: Any = getattr(sys.modules.get("ipykernel.kernelbase"), "Kernel", None)
+    if ask := getattr(kernel, "getpass", None):
+        kernel.getpass = functools.wraps(ask)(lambda *arguments, **options: _add_secret(ask(*arguments, **options)))
+
+
+def secrets() -> frozenset[str]:
+    """What no checkpoint may contain: the cluster's secrets, and the answers to getpass()."""
+    return _secrets
 
 
 def _may_exist(path: Path) -> bool:
@@ -43,9 +70,10 @@ def _may_exist(path: Path) -> bool:
     return True
 
 
-def is_on_for_all() -> bool:
+def is_on_by_default() -> bool:
+    """Only a supervisor starts a kernel again under its id. One from `jupyter console`, for example, would leave a useless checkpoint."""
     with suppress(OSError):
-        return SETTING.read_text().strip() == "all"
+        return _is_supervised and SETTING.read_text().strip() == "all"
     return False
 
 
@@ -58,7 +86,6 @@ def session() -> Any:
     if _session is None:
         from IPython.core.error import UsageError
         from IPython.core.getipython import get_ipython
-
         from regent_checkpoint.startup import prepare_imports
 
         prepare_imports()
@@ -83,8 +110,18 @@ def unload_ipython_extension(_shell: object) -> None:
 
 
 def save() -> dict[str, str]:
-    """Blocks until a checkpoint is durable, or raises OSError. Returns the reason for each variable that it omits."""
+    """
+    Blocks until a checkpoint is durable, or raises OSError. Returns the reason for each variable that it omits.
+    Unlike the save after a cell, it runs the pickling code of every class.
+    """
     return session().save()
+
+
+def exclude(*names: str) -> None:
+    """Never saves the variables with these names. Another variable that refers to the same object still saves it."""
+    if not all(isinstance(name, str) and name.isidentifier() for name in names):
+        raise TypeError('exclude() takes the names of variables, as in regent.exclude("cache")')
+    session().exclude(names)
 
 
 def discard(kernel_id: str) -> None:
