@@ -15,6 +15,8 @@ import nbformat
 from tornado.web import HTTPError
 from traitlets import default
 
+import regent
+from regent_checkpoint import room
 from regent_jupyter.container import data
 from regent_jupyter.container.settings import versions_bytes
 from regent_jupyter.contents.access import Access
@@ -283,7 +285,7 @@ class VersionedContentsManager(AtomicContentsManager):
         return await self._announce_save(path, self.validate_notebook_model(model, invalid).get("message"))
 
     async def with_room[T](self, target: str, write: Callable[[], Awaitable[T]], size: Callable[[], int | None]) -> T:
-        """Runs `write`. If the share is full, retries after freeing as much history as the write needs, and then after freeing all."""
+        """Runs `write`. If the share is full, retries after dropping saved variables, then as much history as it needs, then all."""
         attempts, deadline = [False, True], 0.0
         while True:
             try:
@@ -294,10 +296,10 @@ class VersionedContentsManager(AtomicContentsManager):
                 if time.monotonic() < deadline:
                     await asyncio.sleep(ROOM_RETRY_S)
                     continue
-                while attempts:
-                    if await self._make_room(target, size, attempts.pop(0)):
-                        break
-                else:
+                has_room = await asyncio.to_thread(lambda: room.make_room(regent.FOLDER, size() or 0))
+                while attempts and not has_room:
+                    has_room = await self._make_room(target, size, attempts.pop(0))
+                if not has_room:
                     raise
                 deadline = time.monotonic() + ROOM_TIMEOUT_S
 

@@ -13,6 +13,7 @@ from contextlib import contextmanager, suppress
 from pathlib import Path
 
 from regent_jupyter.container import settings
+from regent_jupyter.container.share import reserved_bytes
 from regent_jupyter.contents.access import attributes_of, recorded_access
 from regent_jupyter.contents.staging import RETAIN_S, staged_bytes
 from regent_jupyter.contents.stream import Content
@@ -345,12 +346,12 @@ def is_kept(size: int) -> bool:
 def spare_bytes() -> int:
     """Returns the share's free space minus the reserve, which may be negative."""
     space = os.statvfs(FOLDER)
-    return space.f_bavail * space.f_frsize - min(RESERVE_BYTES, space.f_blocks * space.f_frsize // 20)
+    return space.f_bavail * space.f_frsize - (reserved_bytes() or min(RESERVE_BYTES, space.f_blocks * space.f_frsize // 20))
 
 
 def _free_bytes() -> int:
     space = os.statvfs(FOLDER)
-    return space.f_bavail * space.f_frsize
+    return space.f_bavail * space.f_frsize - reserved_bytes()
 
 
 def _limit_bytes() -> int:

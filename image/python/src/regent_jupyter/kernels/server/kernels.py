@@ -16,6 +16,7 @@ from regent_jupyter.container import data
 from regent_jupyter.container.tasks import spawn
 
 from ..link import Json
+from . import variables
 from .client import RelayedClient
 from .provisioner import SupervisedProvisioner
 from .registry import registry
@@ -170,6 +171,7 @@ class KernelsManager(AsyncMappingKernelManager):
     @override
     def remove_kernel(self, kernel_id: str) -> Any:
         registry.remove(kernel_id)
+        variables.discard(kernel_id)
         if manager := self._kernels.get(kernel_id):
             manager.stop_restarter()
         return super().remove_kernel(kernel_id)

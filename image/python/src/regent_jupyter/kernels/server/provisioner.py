@@ -54,8 +54,8 @@ class SupervisedProvisioner(KernelProvisionerBase):
         manager: Any = self.parent
         cwd, env = start_folder(kwargs.get("cwd"), manager.parent.root_dir), additions(kwargs["env"])
         sessions = registry.records.get(self._id, kwargs).get("sessions", [])
-        # A checkpoint is otherwise restored only in another container.
-        if self.is_recovery and self.has_process and registry.is_lost(self._id):
+        # A checkpoint is otherwise restored only in another container. With status 0, the notebook has called exit().
+        if self.is_recovery and self.has_process and await self.poll() != 0:
             env["REGENT_RESTORE"] = "1"
         request = {"command": cmd, "cwd": cwd, "env": env, "isRecovery": self.is_recovery}
         self.is_recovery = False

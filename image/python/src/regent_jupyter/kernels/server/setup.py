@@ -12,6 +12,7 @@ from jupyter_server.utils import url_path_join
 from tornado.routing import PathMatches, Rule
 
 from ..link import Json, connect_locally
+from . import variables
 from .connection import Connection
 from .kernels import KernelsManager
 from .registry import registry
@@ -75,6 +76,7 @@ def install(app: ServerApp) -> None:
         kernels.refresh()
         terminals.refresh()
 
+    variables.install(app)
     registry.on_adopt, registry.on_change = adopt, refresh
 
 
