@@ -16,6 +16,8 @@ interface Run {
   readonly hooksMs: number;
   readonly durableMs: number;
   readonly trivialCellMs: number;
+  readonly smallTrivialCellMs: number;
+  readonly peakMib: number;
 }
 type Mode = 'plain' | 'checkpoints';
 type Library = keyof typeof libraries;
@@ -51,7 +53,7 @@ export default function measure(): Promise<readonly Row[]> {
         await world.close();
       }
     },
-    ['--requirements', requirements],
+    ['--requirements', requirements, '--checkpoints', 'all'],
   );
 }
 
@@ -67,6 +69,8 @@ function rows(library: Library, runs: Readonly<Record<Mode, readonly Run[]>>): r
     compared({ what: `${name}: a notebook with ${runs.plain[0]?.stateMib} MiB of state`, limits: `checkpoint.${library}` }, 'notebookMs'),
     alone(`${name}: its time in the hooks around cells`, 'hooksMs'),
     alone(`${name}: from its last cell until the checkpoint is durable`, 'durableMs'),
-    compared({ what: `${name}: \`x = 1\` beside that state` }, 'trivialCellMs'),
+    compared({ what: `${name}: \`x = 1\` beside that state`, limits: 'checkpoint.inertCell' }, 'trivialCellMs'),
+    compared({ what: `${name}: \`x = 1\` beside a small state`, limits: 'checkpoint.inertCell' }, 'smallTrivialCellMs'),
+    compared({ what: `${name}: peak memory`, unit: 'MiB', limits: 'checkpoint.memory' }, 'peakMib'),
   ];
 }

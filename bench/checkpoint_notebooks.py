@@ -3,10 +3,12 @@
 import json
 import statistics
 import sys
+import threading
 import time
 import uuid
 
 from jupyter_client.manager import KernelManager
+from regent_checkpoint.memory import available_bytes
 
 PANDAS = [
     "import numpy as np, pandas as pd",
@@ -70,8 +72,18 @@ del instrument
 """
 
 
+def watch_memory(samples):
+    """Samples the container's free memory, which also counts the frozen image of a save."""
+    while True:
+        time.sleep(0.05)
+        samples.append(available_bytes())
+
+
 def main(cells, frame_bytes, is_saving):
-    manager = KernelManager(connection_file=f"/tmp/kernel-{uuid.uuid4()}.json")
+    samples = [available_bytes()]
+    threading.Thread(target=watch_memory, args=(samples,), daemon=True).start()
+    manager = KernelManager(connection_file=f"/tmp/kernel-{uuid.uuid4()}.json", cache_ports=False)
+    manager.write_connection_file(is_supervised=is_saving)
     manager.start_kernel(cwd="/tmp")
     client = manager.client()
 
@@ -81,6 +93,9 @@ def main(cells, frame_bytes, is_saving):
         assert reply["status"] == "ok", reply
         return 1000 * (time.perf_counter() - start)
 
+    def trivial_cell_ms():
+        return statistics.median(run_ms("x = 1") for _ in range(31))
+
     def number(expression):
         reply = client.execute_interactive("", silent=True, user_expressions={"value": f"int({expression})"})
         return int(reply["content"]["user_expressions"]["value"]["data"]["text/plain"])
@@ -88,15 +103,19 @@ def main(cells, frame_bytes, is_saving):
     try:
         client.start_channels()
         client.wait_for_ready()
+        run_ms("small = {'rows': list(range(100))}")
+        small_trivial_cell_ms = trivial_cell_ms()
         run_ms(TIME_HOOKS)
         result = {
-            "notebookMs": sum(map(run_ms, ["%load_ext regent" if is_saving else "pass", *cells])),
+            "smallTrivialCellMs": small_trivial_cell_ms,
+            "notebookMs": sum(map(run_ms, cells)),
             "hooksMs": number("1000 * get_ipython().events.seconds"),
             "durableMs": run_ms("assert not __import__('regent').save()", silent=True) if is_saving else 0,
-            "trivialCellMs": statistics.median(run_ms("x = 1") for _ in range(9)),
+            "trivialCellMs": trivial_cell_ms(),
+            "peakMib": (samples[0] - min(samples)) >> 20,
             "stateMib": number(f"sum({frame_bytes} for frame in (sales, customers, top)) / 2**20"),
         }
-        run_ms("%unload_ext regent")
+        run_ms("__import__('regent').discard(__import__('regent').kernel_id())", silent=True)
         print(json.dumps(result))
     finally:
         manager.shutdown_kernel(now=True)

@@ -47,8 +47,10 @@ export const limits = {
   'up.restart': { unit: '× the script', goal: 0.7, guard: 0.85 },
 
   // Against the same work without the feature.
-  'checkpoint.pandas': { unit: '× without checkpoints', goal: 1.15, guard: 1.15 },
-  'checkpoint.polars': { unit: '× without checkpoints', goal: 1.3, guard: 1.3 },
+  'checkpoint.pandas': { unit: '× without checkpoints', goal: 1.1, guard: 1.15 },
+  'checkpoint.polars': { unit: '× without checkpoints', goal: 1.1, guard: 1.3 },
+  'checkpoint.inertCell': { unit: '× without checkpoints', goal: 1.5, guard: 1.5 },
+  'checkpoint.memory': { unit: '× without checkpoints', goal: 1.2, guard: 1.2 },
 
   // Absolute limits.
   'servers.usable': { unit: 's', goal: 8, guard: 8 },
