@@ -53,7 +53,7 @@ export default function measure(): Promise<readonly Row[]> {
         await world.close();
       }
     },
-    ['--requirements', requirements, '--checkpoints', 'all'],
+    ['--requirements', requirements],
   );
 }
 

@@ -219,7 +219,7 @@ kernels: leader
 
 # which notebooks save their variables after each cell; opt-in: those that run %load_ext regent
 # (opt-in or all)
-checkpoints: opt-in
+checkpoints: all
 
 # when to force a new etcd cluster after most members have died: auto, if no user write can be lost; accept-loss, always; ask, only on `regent recover`
 # (auto, ask or accept-loss)

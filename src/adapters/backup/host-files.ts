@@ -7,7 +7,7 @@ import { readKeyFile } from '../store/key-file.ts';
 import { isPlainName, type ClusterState } from './manifest.ts';
 import { defaultsOf, pickValues, valuesOf, withoutIdleCache, type SettingValues } from '../../domain/settings/effective.ts';
 import { isChangedByApi } from '../../domain/settings/effects.ts';
-import { withoutRetired } from '../../domain/settings/retired.ts';
+import { withoutFormerDefaults, withoutRetired } from '../../domain/settings/retired.ts';
 
 type Saved = Pick<ClusterState, 'settings' | 'defaults' | 'addresses'> & { readonly imageInputs: Readonly<Record<string, string>> };
 
@@ -87,7 +87,7 @@ function readSaved(stateFolder: string): Saved {
   return {
     ...saved,
     settings: withoutRetired(saved.settings),
-    ...(saved.defaults && { defaults: withoutRetired(saved.defaults) }),
+    ...(saved.defaults && { defaults: withoutFormerDefaults(saved.defaults) }),
     addresses: withoutRetired(saved.addresses),
   };
 }

@@ -1,7 +1,7 @@
 /** The manifest of a backup: everything that a restore needs besides the archive of the share. */
 import { RegentError } from '../../domain/errors.ts';
 import { requireKnownFormat } from '../../domain/formats.ts';
-import { withoutRetired } from '../../domain/settings/retired.ts';
+import { withoutFormerDefaults, withoutRetired } from '../../domain/settings/retired.ts';
 
 type Texts = Readonly<Record<string, string>>;
 
@@ -43,7 +43,7 @@ export interface Manifest extends ClusterState {
 }
 
 /** The fields whose keys are settings. */
-const settingFields = ['settings', 'defaults', 'deployed', 'settingFiles', 'addresses'] as const;
+const settingFields = ['settings', 'deployed', 'settingFiles', 'addresses'] as const;
 
 /** @throws {RegentError} `REGENT_UNKNOWN_FORMAT` or `REGENT_BACKUP_DAMAGED` */
 export function parseManifest(json: string, id: string): Manifest {
@@ -64,6 +64,7 @@ export function parseManifest(json: string, id: string): Manifest {
     );
   if (!isValid) throw damagedBackup(id, 'its manifest is invalid');
   for (const field of settingFields) if (found[field] !== undefined) found[field] = withoutRetired(found[field] as Texts);
+  if (found.defaults !== undefined) found.defaults = withoutFormerDefaults(found.defaults as Texts);
   return found as Manifest;
 }
 

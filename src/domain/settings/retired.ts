@@ -1,4 +1,4 @@
-/** The settings, and the values of settings, that a release has removed. Stored settings lose them, and the user's input is refused. */
+/** The settings, values and defaults that a release has removed. Stored settings lose them, and the user's input is refused. */
 import { UsageError } from '../errors.ts';
 import { excerpt } from './messages.ts';
 
@@ -31,6 +31,16 @@ export function findRetired(flag: string, value?: string): RetiredSetting | unde
 /** Migrates stored settings, so that the default applies in place of a retired value. Call it wherever they are read. */
 export function withoutRetired(stored: Readonly<Record<string, string>>): Readonly<Record<string, string>> {
   return Object.fromEntries(Object.entries(stored).filter(([flag, value]) => findRetired(flag, value) === undefined));
+}
+
+/** Defaults that existing clusters do not keep. Each is still a valid value, and stays in effect if the operator has given it. */
+const formerDefaults: Readonly<Record<string, string>> = { checkpoints: 'opt-in' };
+
+export const isFormerDefault = (flag: string, value: unknown): boolean => flag in formerDefaults && formerDefaults[flag] === value;
+
+/** Migrates the defaults that a cluster or a backup has stored. Call it wherever they are read. */
+export function withoutFormerDefaults(stored: Readonly<Record<string, string>>): Readonly<Record<string, string>> {
+  return Object.fromEntries(Object.entries(withoutRetired(stored)).filter(([flag, value]) => !isFormerDefault(flag, value)));
 }
 
 /**

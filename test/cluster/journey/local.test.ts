@@ -11,6 +11,7 @@ import { hostDatabaseTests } from '../rig/operations/databases.ts';
 import { dataFolderTests } from '../rig/operations/data-folders.ts';
 import { egressTests } from '../rig/operations/egress.ts';
 import { settingsUnderLoadTests } from '../rig/operations/apply-settings.ts';
+import { crashTests } from '../rig/operations/variables.ts';
 import { removeCluster } from '../rig/test-cluster.ts';
 import { backupTests, purgeTests, restoreTests } from './backup.ts';
 import { useCluster, useClusterWithFolderAndLogins } from './cluster.ts';
@@ -33,6 +34,7 @@ journey('the local journey', () => {
   step('local/upgrade', upgradeTests, undefined, { after: ['local/release'] });
   step('local/job', scheduledJobTests, useCluster);
   step('local/secrets', secretTests, useCluster);
+  step('local/variables', crashTests, useCluster);
   step('local/apply', applyTests, useCluster);
   step('local/egress', egressTests, useCluster);
   step('local/data', dataFolderTests, useCluster);

@@ -31,7 +31,10 @@ export function secretTests(): void {
     await setSecret(`${marker}\n`);
     const session = { path: 'secret.ipynb', type: 'notebook', kernel: { name: 'python3' } };
     const { id } = JSON.parse(String(await jupyter.request('POST', '/api/sessions', session))).kernel as { id: string };
-    assert.equal(await jupyter.runInKernel(id, `%load_ext regent\nx = 42\n${printHex}`), `${Buffer.from(marker).toString('hex')}\n`);
+    assert.equal(
+      await jupyter.runInKernel(id, `import os; x = 42; copy = [os.environ["DB_PASSWORD"]]\n${printHex}`),
+      `${Buffer.from(marker).toString('hex')}\n`,
+    );
     await setSecret();
     const findHost = async () => (await members()).find(({ kernels }) => kernels?.some((kernel) => kernel.id === id));
     const killed = idOf(await eventually('the kernel is listed', findHost));

@@ -67,6 +67,8 @@ test('a drain waits until the share has room for a 96 MB array, and gives it up 
   await using jupyter = await openJupyter();
   const kernel = await jupyter.startKernel();
   const run = (code: string) => eventually('the kernel answers', () => jupyter.runInKernel(kernel, code).catch(() => null));
+  // Otherwise the array would be saved before the share is full.
+  await run('%unload_ext regent');
   await run('import numpy; big = numpy.random.rand(12_000_000); total = big.sum()');
   const filler = join(folder, 'filler');
   t.after(() => rmSync(filler, { force: true }));

@@ -19,7 +19,7 @@ function cases(): void {
   let fleet: Fleet;
   let browser: Browser;
   before(async () => {
-    fleet = await Fleet.create();
+    fleet = await Fleet.create(undefined, { checkpoints: 'all' });
     fleet.placement = 'spread';
     const [first] = await Promise.all([fleet.add(), fleet.add(), fleet.add()]);
     await fleet.serve(first);

@@ -13,8 +13,9 @@ import { readSettings, settingSpecs } from '../../../src/domain/settings.ts';
 import { retiredSettings, type RetiredSetting } from '../../../src/domain/settings/retired.ts';
 import { isGeneratedConfig } from '../../../src/targets/daemon-mode.ts';
 import { configPath } from '../../../src/targets/local/access/cluster-files.ts';
-import { droppedBy } from '../../../src/targets/local/settings/merge-settings.ts';
+import { droppedBy, mergeSettings } from '../../../src/targets/local/settings/merge-settings.ts';
 import { readDaemonConfig, readSavedSettings, writeSavedSettings } from '../../../src/targets/local/settings/saved-settings.ts';
+import { adoptNewDefaults, outdatedConfigFile } from '../../../src/targets/local/upgrade/new-defaults.ts';
 import { parseRecord } from '../../../src/targets/servers/record.ts';
 
 // The list has only values so far.
@@ -65,6 +66,24 @@ test('a daemon starts with the configuration that the last release generated, bu
   assert.deepEqual([configPath('team'), config, '/etc/regent-undeployed/regent.yaml'].map(isGeneratedConfig), [true, false, false]);
 });
 
+test('a cluster of the last release saves all variables, unless its operator has chosen opt-in', () => {
+  const former = { checkpoints: 'opt-in' };
+  for (const [settings, expected] of [
+    [{}, 'all'],
+    [former, 'opt-in'],
+  ] as const) {
+    write('settings.json', JSON.stringify({ format: 1, settings, defaults: former, addresses: {}, imageInputs: {} }));
+    const saved = readSavedSettings(folders, null);
+    assert.equal(mergeSettings([], {}, { saved: saved.settings, defaults: saved.defaults, running: {} }).settings.checkpoints, expected);
+
+    const text = stringify({ nodes: 5, ...former });
+    const config = write('regent.yaml', text);
+    assert.deepEqual(outdatedConfigFile(config, settings), expected === 'all' ? { [config]: text } : {});
+    adoptNewDefaults(config, settings);
+    assert.deepEqual(readDaemonConfig(folders), { ...kept, checkpoints: expected });
+  }
+});
+
 test("a deployment's record loses what is retired", () => {
   const recordWith = (values: object): object => {
     const deployment = { hosts: [{ index: 1 }], values, applied: values };
@@ -84,7 +103,7 @@ test('a backup loses what is retired, when it is restored and when it is written
     secrets: stored,
     tlsFiles: {},
     settings: values,
-    defaults: values,
+    defaults: values === stored ? { ...values, checkpoints: 'opt-in' } : values,
     deployed: values,
     addresses: values,
     settingFiles: values,

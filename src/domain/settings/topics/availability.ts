@@ -48,7 +48,7 @@ export const availabilitySettings = topic('Availability and etcd:', [
   }),
   setting('checkpoints', oneOf('opt-in', 'all'), {
     help: 'which notebooks save their variables after each cell; opt-in: those that run %load_ext regent',
-    fallback: 'opt-in',
+    fallback: 'all',
     commands: ['up', 'run'],
     effect: ['daemon'],
   }),

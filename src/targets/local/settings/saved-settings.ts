@@ -8,7 +8,7 @@ import { writeDurably } from '../../../util/files.ts';
 import type { LocalCluster, ClusterPaths } from '../description.ts';
 import { attempt } from '../../../util/attempt.ts';
 import type { SettingValues } from '../../../domain/settings/effective.ts';
-import { withoutRetired } from '../../../domain/settings/retired.ts';
+import { isFormerDefault, withoutFormerDefaults, withoutRetired } from '../../../domain/settings/retired.ts';
 
 const format = 1;
 
@@ -65,7 +65,7 @@ function readStored(folders: Folders, cluster: Layout | null): SavedSettings {
     return refuse('is damaged', 'Restore the file');
   return {
     settings: withoutRetired(settings),
-    ...(isValues(defaults) && { defaults: withoutRetired(defaults) }),
+    ...(isValues(defaults) && { defaults: withoutFormerDefaults(defaults) }),
     addresses: withoutRetired(addresses),
     imageInputs: withoutRetired(imageInputs),
   };
@@ -102,7 +102,9 @@ function deriveSettings(folders: Folders, cluster: Layout): SavedSettings {
   ];
   const pick = (flags: readonly string[]): SettingValues =>
     Object.fromEntries(Object.entries(config).filter(([flag]) => flags.includes(flag)));
-  const chosen = savedSpecs.filter(({ flag, fallback }) => !computed.includes(flag) && config[flag] !== String(fallback));
+  const chosen = savedSpecs.filter(
+    ({ flag, fallback }) => !computed.includes(flag) && config[flag] !== String(fallback) && !isFormerDefault(flag, config[flag]),
+  );
   const { requirements } = config;
   return {
     settings: pick(chosen.map(({ flag }) => flag)),

@@ -24,6 +24,7 @@ import {
   whileUp,
 } from '../change/services.ts';
 import { prepareSpareGateway, switchGateway } from '../change/switch-gateway.ts';
+import { adoptNewDefaults, outdatedConfigFile } from './new-defaults.ts';
 import { readServiceFiles, serviceGroups, switchInfraEtcd } from './service-files.ts';
 import { commandVersion, isCommandInCopy } from '../../../provision/versions/manifest.ts';
 import { versions } from '../versions/store.ts';
@@ -45,8 +46,9 @@ export async function planRolling(cluster: LocalCluster, running: string, wait: 
   const { name } = cluster;
   const to = commandVersion();
   const unfinished = readUpgradeRecord(name);
-  const record = recordFor(to, unfinished, { from: running, previousFiles: readServiceFiles(cluster) });
   const start = planStart({ name }, output);
+  const previousFiles = { ...readServiceFiles(cluster), ...outdatedConfigFile(configPath(name), start.explicit) };
+  const record = recordFor(to, unfinished, { from: running, previousFiles });
   const { settings, imageInputs } = start;
   await checkStart(settings);
 
@@ -131,6 +133,7 @@ function upgradeSteps(cluster: LocalCluster, record: UpgradeRecord, start: Start
     configure: ({ side }) =>
       whileUp(name, () => {
         if (side === 'to') {
+          adoptNewDefaults(configPath(name), start.explicit);
           addControlPlaneServices(upgraded, servicesFolder(cluster), wanted);
           addClusterServices(upgraded, wanted, settings);
         } else {

@@ -58,8 +58,6 @@ export function statusCases(current: () => World): void {
     await explains('Daemon: no report yet');
     await keepReporting(healthy);
     await shows('Cluster healthy');
-    await shows('Variables in memory');
-    await explains('%load_ext regent');
     await run(0);
     drawn = await printed('Drew');
     await shows(`regent-${names.indexOf(drawn.taskId)}`);
@@ -96,6 +94,19 @@ export function statusCases(current: () => World): void {
     await shows('Variables partly saved');
     await explains('<b>rows</b>: ');
     await run(1, 'del globals()["<b>rows</b>"]');
+    await shows('Variables saved');
+  });
+
+  test('the status shows the size of the saved variables, and how to undo an opt-out', async () => {
+    await run(1, 'large = bytes(3 << 20)');
+    await page.waitForResponse(
+      async (response) => response.url().includes('regent/status') && /"size": 31\d{5}/.test(await response.text()),
+    );
+    await explains('The saved variables take 3 MiB.');
+    await run(1, '%unload_ext regent');
+    await shows('Variables in memory');
+    await explains('%load_ext regent');
+    await run(1, '%load_ext regent');
     await shows('Variables saved');
   });
 
