@@ -103,6 +103,7 @@ ASSIGNED = (
     Use("kernels.server.setup", "jinja2:Environment", "loader"),
     Use("kernels.server.terminals", _TERMINALS, "terminals"),
     Use("kernels.server.terminals", _TERMINAL_SOCKET, "term_name"),
+    Use("kernels.spare", "tempfile", "tempdir"),
     Use("logins.setup", _SERVER, "authorizer_class identity_provider_class"),
     Use("packages.import_hooks", "importlib.machinery:SourceFileLoader", "exec_module"),
     Use("packages.jupyter", "jupyter_core.paths", "ENV_CONFIG_PATH ENV_JUPYTER_PATH SYSTEM_CONFIG_PATH SYSTEM_JUPYTER_PATH envset"),
