@@ -23,10 +23,11 @@ def with_current_request(included: Included, shell: Any, has_finished: bool) -> 
     metadata = request.get("metadata", {})
     match metadata.get(ORDER_KEY):
         case [str(process), int(number)]:
-            _, cell = included.get(process, (0, ""))
+            last, cell = included.get(process, (0, ""))
             if has_finished and "cellId" in metadata:
                 cell = request["header"]["msg_id"]
-            included = included | {process: (number if has_finished else number - 1, cell)}
+            # A save between two cells, as by a thread, still finds the finished request.
+            included = included | {process: (max(last, number if has_finished else number - 1), cell)}
     return dict(list(included.items())[-MOST_PROCESSES:])
 
 
@@ -34,5 +35,8 @@ def report_restore(head: Head, lost: Iterable[str]) -> None:
     """Call this before the kernel answers its first request. `head` is the one after which the restored values were saved."""
     from ipykernel.connect import get_connection_file
 
+    # The kernel was lost before its first save.
+    if not (head.sequence or head.cell):
+        return
     with suppress(OSError, RuntimeError):
         Path(get_connection_file()).with_suffix(REPORT_SUFFIX).write_text(json.dumps({"included": head.included, "lost": list(lost)}))

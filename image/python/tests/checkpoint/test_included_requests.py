@@ -2,7 +2,7 @@
 
 import json
 
-from support.checkpoint_kernel import LOAD, until
+from support.checkpoint_kernel import LOAD, TIMEOUT_S, until
 
 from regent_checkpoint.records import ORDER_KEY, REPORT_SUFFIX
 
@@ -32,3 +32,13 @@ def test_the_report_names_the_last_saved_request_of_each_process_but_not_a_cell_
     kernel.wait_for_status("saved")
     assert report_after_failover(node, kernel) == {"included": {"one": [2, first], "two": [1, second]}, "lost": []}
     assert kernel.value("rows") == [1, 2]
+
+
+def test_a_save_between_two_cells_keeps_the_first_one_included(node):
+    kernel = node.kernel(LOAD, "import os, regent, threading, time")
+    kernel.run("def later():\n while not os.path.exists('idle'): time.sleep(0.01)\n regent.save(); open('saved', 'w').close()")
+    cell = send(kernel, "threading.Thread(target=later).start()", "one", 1, cellId="a")
+    until(lambda: kernel.client.get_shell_msg(timeout=TIMEOUT_S)["parent_header"]["msg_id"] == cell)
+    (node.home / "idle").touch()
+    until((node.home / "saved").exists)
+    assert report_after_failover(node, kernel)["included"] == {"one": [1, cell]}
