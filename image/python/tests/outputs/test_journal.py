@@ -7,6 +7,7 @@ from pathlib import Path
 
 import nbformat
 import pytest
+from support.journal_cell import Cell, parts
 
 from regent_jupyter.outputs import store
 from regent_jupyter.outputs.area import NOTICE
@@ -14,28 +15,6 @@ from regent_jupyter.outputs.flusher import Flusher
 from regent_jupyter.outputs.journal import CELL_BYTES, KERNEL_BYTES, LEAST_CELL_BYTES, MOST_RUNS, Journal
 from regent_jupyter.outputs.notebook_file import normalized, serialized
 from regent_jupyter.outputs.runs import stream
-
-
-def parts(content, header=None, metadata=None, parent=None):
-    return [json.dumps(part or {}).encode() for part in (header, parent, metadata, content)]
-
-
-class Cell:
-    def __init__(self, journal=None, name="a", hint=None):
-        self.journal = journal or Journal(lambda: None)
-        request = parts({"code": "x"}, {"msg_type": "execute_request", "msg_id": name}, {"cellId": name, "regent": hint})
-        self.journal.on_request("page", request, [["s", "n.ipynb", "n", "notebook"]])
-        self.run = self.journal.runs.by_id[name]
-
-    def send(self, kind, **content):
-        self.journal.on_message(kind, self.run.id, parts(content, {"msg_id": kind}))
-
-    def print(self, text):
-        self.send("stream", name="stdout", text=text)
-
-    def end(self):
-        self.send("execute_reply", status="ok", execution_count=1)
-        self.send("status", execution_state="idle")
 
 
 @pytest.mark.usefixtures("notebooks")

@@ -3,6 +3,7 @@
 import json
 import tarfile
 from pathlib import Path
+from unittest.mock import ANY
 
 import pytest
 from jupyter_server.serverapp import ServerApp
@@ -17,8 +18,8 @@ async def test_every_notebook_opens_with_the_outputs_and_runs_that_the_release_s
 ) -> None:
     expected = json.loads((FOLDER / f"{release}.json").read_text())
     for notebook in expected.values():
-        # 0.5.0 recorded no reason for a lost kernel.
-        notebook["runs"] = [{"lostReason": None} | run for run in notebook["runs"]]
+        # 0.5.0 recorded no reason for a lost kernel, and `isStale` is new in 0.9.0.
+        notebook["runs"] = [{"lostReason": None, "isStale": ANY} | run for run in notebook["runs"]]
     with tarfile.open(FOLDER / f"{release}.tar.gz") as archive:
         archive.extractall(volume, filter="tar")
     start_outputs(jp_serverapp)

@@ -47,7 +47,7 @@ async def test_a_viewer_follows_only_the_outputs_of_the_visible_file(status_of, 
     bodies = []
     monkeypatch.setattr(handlers.OutputsHandler, "post", lambda handler, _: bodies.append(handler.get_json_body()))
     assert await status_of("api/regent/outputs/follow", "open.txt") == 200
-    assert bodies == [{"path": "open.txt", "cursors": {}, "elsewhere": False}]
+    assert bodies == [{"path": "open.txt", "cursors": {}, "elsewhere": False, "kernel": None}]
 
 
 @pytest.mark.parametrize("route", [*ROUTES, "api/regent/outputs/follow"])

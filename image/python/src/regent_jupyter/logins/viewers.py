@@ -103,7 +103,7 @@ class VisibleOutputsHandler(VisiblePathHandler, OutputsHandler):
     @override
     def get_json_body(self) -> dict[str, Any]:
         body = super().get_json_body()
-        return body | {"elsewhere": False} if isinstance(body, dict) else {}
+        return body | {"elsewhere": False, "kernel": None} if isinstance(body, dict) else {}
 
 
 class VisibleReportsHandler(ReportsHandler):

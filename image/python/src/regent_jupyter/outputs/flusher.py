@@ -14,6 +14,8 @@ from .journal import Journal
 from .runs import Json
 
 FLUSH_S = 2
+# A request is written sooner, because a page cannot offer a lost cell of which nobody knows.
+REQUEST_FLUSH_S = 0.2
 # The file is rewritten when its updates exceed its first line by this much.
 SLACK_BYTES = 4 << 20
 # It is also rewritten to erase what the user has removed, but a large one less often.
@@ -29,7 +31,7 @@ class Flusher:
         self.journal = Journal(self._schedule)
         self._id = f"{kernel_id}.{uuid.uuid4().hex[:12]}"
         self._report = report
-        self._is_scheduled = self._has_failed = False
+        self._is_scheduled = self._is_hastened = self._has_failed = False
         self._flushed = self._room_bytes = self._due = self._erasures = 0
         self._next_erasure_at = 0.0
         self._task: asyncio.Task[None] | None = None
@@ -47,6 +49,18 @@ class Flusher:
         """The task ends when the share has the present state, or has failed."""
         self._task = spawn(self._write(self._task, erases))
         return self._task
+
+    def hasten(self) -> None:
+        if not self._is_hastened:
+            self._is_hastened = True
+            asyncio.get_running_loop().call_later(REQUEST_FLUSH_S, self._on_early_timer)
+
+    def _on_early_timer(self) -> None:
+        self._is_hastened = False
+        if self._task is None or self._task.done():
+            self.flush(erases=False)
+        else:
+            self.hasten()
 
     def _schedule(self) -> None:
         if not self._is_scheduled:

@@ -14,7 +14,9 @@ from tornado.web import HTTPError, authenticated
 
 from regent_jupyter.container.tasks import spawn
 
+from .journals import Journals
 from .merge import DROPPED, Entry, is_behind
+from .mirror import process_of
 from .reconciler import WAIT_S, Reconciler
 from .runs import Json, Run, key_of
 
@@ -47,12 +49,43 @@ def _view(path: str, run: Run, entry: Entry, cursor: Any) -> Json | None:
         "state": run.state,
         "lost": lost,
         "lostReason": run.lost_reason,
+        "isStale": run.is_stale,
         "isConflict": entry.status == "conflict",
         "isUnsaved": is_unsaved,
         "count": run.count,
         "prompt": run.prompt,
         "revision": run.content_revision,
         "pieces": pieces,
+    }
+
+
+def _loss_report(journals: Journals, runs: list[Run], options: Json) -> Json:
+    """`LossReport` in lost-cells.ts. `options` has the page's `kernel`, and as `suspects` its own requests to a lost process."""
+    losses, entries = journals.losses(runs), journals.ledger.entries()
+    kernel_id, suspects = options.get("kernel"), options.get("suspects")
+    if not isinstance(kernel_id, str):
+        kernel_id = mirror.kernel_id if losses and (mirror := journals.mirror_of(losses[-1][0].id)) else ""
+    process = process_of(kernel_id)
+    if process.is_starting:
+        variables = "pending"
+    # A planned move first interrupts the process, and may be cancelled.
+    elif not process.id or (losses and process.has_run(losses[-1][0])):
+        variables = "unknown"
+    else:
+        variables = "restored" if process.restore else "lost"
+    restore = process.restore or {"lost": [], "included": {}}
+    known = {run.id for run in runs if entries.get(run.id, Entry()).status != "dropped"}
+    settled = (known | {run_id for run_id, entry in entries.items() if entry.is_dismissed}) - {run.id for run, _ in losses}
+    return {
+        "process": {
+            "id": process.id,
+            "isRecovery": process.is_recovery,
+            "variables": variables,
+            "missing": restore["lost"],
+            "lastRestored": [run_id for _, run_id in restore["included"].values()],
+        },
+        "runs": [{"id": run.id, "fate": fate, "reason": run.lost_reason} for run, fate in losses],
+        "settled": [run_id for run_id in map(str, suspects) if run_id in settled] if isinstance(suspects, list) else [],
     }
 
 
@@ -72,7 +105,7 @@ class OutputsHandler(APIHandler):
         result = None
         match action, self.get_json_body():
             case "follow", {"path": str(path), "cursors": dict(cursors), **options}:
-                result = await self._follow(key_of(path), cursors, options.get("elsewhere") is True)
+                result = await self._follow(key_of(path), cursors, options)
             case "answer", {"run": str(run_id), "prompt": str(prompt_id), "value": str(value)}:
                 await self._answer({"run": run_id, "prompt": prompt_id, "value": value})
             case "clear" | "discard" | "dismiss", {"path": str(path), "runs": list(run_ids)}:
@@ -81,20 +114,21 @@ class OutputsHandler(APIHandler):
                 raise HTTPError(400, "Unknown action, or a missing or invalid field")
         await self.finish(json.dumps(result))
 
-    async def _follow(self, path: str, cursors: Json, includes_elsewhere: bool) -> Json:
-        journals, views = self._reconciler.journals, []
+    async def _follow(self, path: str, cursors: Json, options: Json) -> Json:
+        journals, views, all_runs = self._reconciler.journals, [], []
         is_current = await journals.refresh(path, WAIT_S)
-        for source in [path, *(await self._possible_origins(path) if includes_elsewhere else [])]:
+        for source in [path, *(await self._possible_origins(path) if options.get("elsewhere") is True else [])]:
             if source != path and any(run.id in cursors for run in journals.runs(source)):
                 is_current &= await journals.refresh(source, WAIT_S)
             entries, runs = journals.ledger.entries(), journals.runs(source)
+            all_runs += runs
             latest = {run.cell_key: run for run in runs}
             for run in (run for run in runs if latest[run.cell_key] is run):
                 entry = entries.get(run.id, Entry())
                 # The output of a run that is held back is sent only after the user has restored it.
                 default = [0, 0] if source == path and entry.status != "conflict" else None
                 views.append(_view(source, run, entry, cursors.get(run.id, default)))
-        return {"runs": list(filter(None, views)), "isCurrent": is_current}
+        return {"runs": list(filter(None, views)), "isCurrent": is_current, "loss": _loss_report(journals, all_runs, options)}
 
     async def _possible_origins(self, path: str) -> list[str]:
         """The notebooks with unsaved runs that may be this one: those whose file is gone, and the other half of a Jupytext pair."""

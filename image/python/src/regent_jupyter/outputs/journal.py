@@ -96,6 +96,20 @@ class Journal:
                 self._make_room()
                 self._forget_delivered()
 
+    def on_sent(self, request: str, order: list[Any]) -> bool:
+        """Notes which process got a request. Returns whether the request is a run."""
+        if run := self.runs.by_id.get(request):
+            run.order = order
+            self._touch(run)
+        return run is not None
+
+    def on_stop_requested(self) -> None:
+        """The user gives up the results of the finished runs, so no later loss concerns them."""
+        for run in self.runs.by_id.values():
+            if run.order and not run.lost:
+                run.order = None
+                self._touch(run)
+
     def on_message(self, kind: str, request: str, parts: list[bytes]) -> None:
         """Records a kernel's message in its run. `request` is the id of its parent."""
         recording = self._recordings.get(request)
@@ -136,6 +150,12 @@ class Journal:
         for run in self._unfinished(held):
             run.lost = run.lost or run.state
             run.lost_reason = reason
+            self._touch(run)
+
+    def mark_unreached(self, held: Collection[str]) -> None:
+        """Call this when all messages of a crashed process were read. It may have started one more run without getting to report that."""
+        for run in [run for run in self._unfinished(held) if run.state == "queued" and run.reply is None][1:]:
+            run.never_ran = True
             self._touch(run)
 
     def on_exit(self, held: Collection[str]) -> None:
@@ -198,9 +218,11 @@ class Journal:
                 recording.awaited.discard("idle")
             case "execute_reply", _:
                 recording.awaited.discard("reply")
+                run.reply = str(content.get("status"))
                 # Some kernels report no status for a request that they skip.
                 if content.get("status") in ("abort", "aborted"):
                     recording.awaited.clear()
+                    run.never_ran = True
                 elif content.get("status") == "ok":
                     payload = content["payload"] if isinstance(content.get("payload"), list) else []
                     recording.page = next((one for one in payload if _dict(one).get("source") == "page"), None)

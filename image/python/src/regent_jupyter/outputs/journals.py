@@ -11,8 +11,9 @@ from regent_jupyter.kernels.server.host import RefusedError
 
 from . import store
 from .ledger import Ledger
+from .losses import Fate, fate_of
 from .merge import COMPLETE, DROPPED, Entry, is_behind, is_needed
-from .mirror import Mirror, live_journal_ids
+from .mirror import Mirror, live_journal_ids, process_of
 from .runs import Run
 
 # After its kernel has ended, a journal stays this long for the supervisor's last flush and for pages that follow it.
@@ -62,6 +63,11 @@ class Journals:
     def mirror_of(self, run_id: str) -> Mirror | None:
         return next((mirror for mirror in self._mirrors.values() if run_id in mirror), None)
 
+    def losses(self, runs: list[Run]) -> list[tuple[Run, Fate]]:
+        """Those of the runs whose results a lost kernel process has taken along, unless the user has dismissed them."""
+        fates: dict[str, Fate] = {run.id: fate for mirror in self._mirrors.values() for run, fate in self._open_losses(mirror)}
+        return [(run, fates[run.id]) for run in runs if run.id in fates]
+
     def may_have(self, run_id: str) -> bool:
         return any(not mirror.is_loaded or run_id in mirror for mirror in self._mirrors.values())
 
@@ -91,10 +97,10 @@ class Journals:
         current = [mirror for mirror in list(self._mirrors.values()) if await self._refresh(mirror)]
         room_bytes = ENDED_BYTES
         for mirror in sorted(current, key=lambda one: -one.written_at):
-            if mirror.ended_at is None or now - mirror.ended_at < LINGER_S:
+            if mirror.ended_at is None or now - mirror.ended_at < LINGER_S or process_of(mirror.kernel_id).is_starting:
                 continue
             entries = self.ledger.entries()
-            has_needed_run = any(is_needed(entries.get(run.id, Entry()), run) for run in mirror.runs())
+            has_needed_run = self._open_losses(mirror) or any(is_needed(entries.get(run.id, Entry()), run) for run in mirror.runs())
             if has_needed_run and now - mirror.written_at <= EXPIRY_S and mirror.stored_bytes <= room_bytes:
                 room_bytes -= mirror.stored_bytes
             else:
@@ -102,6 +108,12 @@ class Journals:
                 del self._mirrors[mirror.id]
         if all(mirror.is_loaded and not mirror.has_failed for mirror in self._mirrors.values()):
             self._prune_ledger(now)
+
+    def _open_losses(self, mirror: Mirror) -> list[tuple[Run, Fate]]:
+        process = process_of(mirror.kernel_id)
+        lost: list[tuple[Run, Fate]] = [(run, fate) for run in mirror.runs() if (fate := fate_of(run, process)) and fate != "restored"]
+        entries = self.ledger.entries() if lost else {}
+        return [(run, fate) for run, fate in lost if (entry := entries.get(run.id, Entry())).status != "dropped" and not entry.is_dismissed]
 
     def _prune_ledger(self, now: float) -> None:
         # A page can name a run before its journal does, so an entry goes only at the second sweep.
@@ -128,9 +140,12 @@ class Journals:
             mirror.has_failed = True
             return False
         mirror.has_failed = False
-        paths, entries = self.ledger.paths(), self.ledger.entries()
+        paths, entries, process = self.ledger.paths(), self.ledger.entries(), process_of(mirror.kernel_id)
         for run in mirror.runs():
             path, entry = paths.get(run.id, run.path), entries.get(run.id, Entry())
+            # This verdict must outlast the process, which the user may restart.
+            if entry.status != "dropped" and not entry.is_dismissed and fate_of(run, process) == "restored":
+                entry = self.ledger.of(path).entries[run.id] = replace(entry, is_dismissed=True)
             # The supervisor has forgotten a replaced run of its own, but that of another kernel or container is in another journal.
             if self.mirror_of(run.replaces):
                 self.ledger.assign(path, {run.replaces: DROPPED})

@@ -7,6 +7,7 @@ from dataclasses import replace
 from regent_jupyter.kernels.server.registry import registry
 
 from . import store
+from .losses import Process
 from .merge import Entry
 from .runs import Json, Run, Runs
 
@@ -16,6 +17,16 @@ CALL_TIMEOUT_S = 20
 def live_journal_ids() -> set[str]:
     """A supervisor of an earlier release reports none."""
     return {summary["id"] for kernel_id in registry.records if (summary := (registry.state(kernel_id) or {}).get("journal"))}
+
+
+def process_of(kernel_id: str) -> Process:
+    if kernel_id not in registry.records:
+        return Process()
+    # A supervisor of 0.8.0 reports no process.
+    process = (registry.state(kernel_id) or {"process": None}).get("process", {})
+    if process is None:
+        return Process(is_starting=True)
+    return Process(process["id"], is_recovery=process["isRecovery"], restore=process["restore"]) if process else Process()
 
 
 class Mirror:
@@ -99,4 +110,6 @@ class Mirror:
 
 
 def _without_kernel(run: Run) -> Run:
-    return replace(run, is_attended=False, state="ended", prompt=None, lost=run.lost or (None if run.state == "ended" else run.state))
+    if run.state != "ended":
+        run = replace(run, state="ended", lost=run.lost or run.state, is_stale=True)
+    return replace(run, is_attended=False, prompt=None)

@@ -52,6 +52,15 @@ class Run:
     first_requested_at: float | None = None
     # It followed a cell that has since run again with other code.
     follows_replaced_code: bool = False
+    # These fields are for losses.py; journals up to 0.8.0 lack them.
+    # The process that got the request, and the request's number there. None before that, and after the user has stopped the process.
+    order: list[Any] | None = None
+    # The status of the reply.
+    reply: str | None = None
+    # The supervisor is certain that the kernel has not started it.
+    never_ran: bool = False
+    # The journal ended before the run did.
+    is_stale: bool = False
 
     @property
     def cell_key(self) -> tuple[str, str]:

@@ -8,13 +8,14 @@ import secrets
 import socket
 import uuid
 from collections.abc import Callable
-from contextlib import ExitStack
+from contextlib import ExitStack, suppress
 from datetime import UTC, datetime
 from pathlib import Path
 
 import zmq
 import zmq.asyncio
 
+from regent_checkpoint.records import REPORT_SUFFIX
 from regent_jupyter.container.tasks import spawn
 
 from ..link import Json
@@ -22,6 +23,7 @@ from ..link import Json
 DELIMITER = b"<IDS|MSG>"
 SOCKET_TYPES = {"shell": zmq.DEALER, "control": zmq.DEALER, "stdin": zmq.DEALER, "iopub": zmq.SUB}
 RECONNECT_MS, SLOWEST_RECONNECT_MS = 2, 16
+LAST_READ_S = 0.002
 
 
 def message(kind: str, content: Json, session: str, parent: bytes = b"{}", message_id: str = "") -> list[bytes]:
@@ -46,7 +48,8 @@ class Channels:
     """Writes the connection file. `connect` follows once the process has been started."""
 
     def __init__(self, file: Path, details: Json) -> None:
-        self._file = file
+        self._file, self._report = file, file.with_suffix(REPORT_SUFFIX)
+        self._report.unlink(missing_ok=True)
         self._key = secrets.token_hex(16)
         self._ports = _free_ports([f"{name}_port" for name in (*SOCKET_TYPES, "hb")])
         self._sockets: dict[str, zmq.asyncio.Socket] = {}
@@ -70,12 +73,29 @@ class Channels:
     def send(self, channel: str, parts: list[bytes]) -> None:
         self._sockets[channel].send_multipart([DELIMITER, self._sign(parts), *parts])
 
+    def read_restore(self) -> Json | None:
+        """What the kernel has reported about its restored variables, if it has restored any."""
+        with suppress(OSError, ValueError):
+            match report := json.loads(self._report.read_bytes()):
+                case {"included": dict(), "lost": list()}:
+                    return report
+        return None
+
+    async def drain(self) -> None:
+        """Waits until the messages that have arrived are handled. The process must have exited."""
+        pairs = list(zip(self._sockets.values(), self._readers, strict=True))
+        while any(not reader.done() and int(channel.get(zmq.EVENTS)) & zmq.POLLIN for channel, reader in pairs):
+            await asyncio.sleep(0)
+        # A reader may have received its last message without having run yet.
+        await asyncio.sleep(LAST_READ_S)
+
     def close(self) -> None:
         for reader in self._readers:
             reader.cancel()
         for channel in self._sockets.values():
             channel.close()
-        self._file.unlink(missing_ok=True)
+        for file in (self._file, self._report):
+            file.unlink(missing_ok=True)
 
     def _sign(self, parts: list[bytes]) -> bytes:
         return hmac.digest(self._key.encode(), b"".join(parts[:4]), "sha256").hex().encode()

@@ -11,6 +11,7 @@ from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import override
 
+from regent_checkpoint.records import ORDER_KEY
 from regent_jupyter.container import settings, share
 from regent_jupyter.container.tasks import spawn
 from regent_jupyter.outputs.flusher import Flusher
@@ -92,6 +93,9 @@ class Kernel(Hosted):
         self.flusher = Flusher(self.id, self.changed)
         self.journal = self.flusher.journal
         self._is_exit_requested = False
+        # What outputs/losses.py needs to know of the present process, and the number of the last execute request.
+        self._process: Json = {}
+        self._last_number = 0
 
     @property
     @override
@@ -115,11 +119,12 @@ class Kernel(Hosted):
 
     @override
     def state(self) -> Json:
-        return {**super().state(), "journal": self.flusher.summary()}
+        return {**super().state(), "journal": self.flusher.summary(), "process": self._process if self.is_ready else None}
 
     @override
     async def start(self, request: Json) -> None:
         self._is_exit_requested = False
+        self._process = {"id": uuid.uuid4().hex, "isRecovery": request["isRecovery"]}
         if request["isRecovery"] and self.child:
             self.publish(self._status("restarting"))
         notebook = request["env"].get("JPY_SESSION_NAME", "")
@@ -139,11 +144,11 @@ class Kernel(Hosted):
     @override
     def take(self, client: Client, header: Json, parts: list[bytes]) -> None:
         if header["channel"] in ("shell", "control", "stdin") and len(parts) >= 4:
-            self.send(header["channel"], client.owner, parts)
             if header["channel"] == "stdin":
                 self.journal.on_input_reply(parts)
             elif header["channel"] == "shell" and settings.keeps_outputs():
                 self.journal.on_request(client.owner, parts, self.record["sessions"], self.record.get("fileless", ()))
+            self.send(header["channel"], client.owner, parts)
 
     def answer(self, run_id: str, prompt_id: str, value: str) -> None:
         """Answers a request for input that went to another client, unless it has been answered."""
@@ -183,6 +188,9 @@ class Kernel(Hosted):
             self.has_run_code |= bool(_object(parts[3]).get("code"))
             if _is_hidden(parts):
                 self._hidden.add(request)
+            # The requests of a subshell overtake the others.
+            if channel == "shell" and not header.get("subshell_id"):
+                parts = self._numbered(request, parts)
         self._channels.send(channel, parts)
 
     @property
@@ -202,7 +210,9 @@ class Kernel(Hosted):
 
     def control(self, parts: list[bytes]) -> None:
         """Sends Jupyter's own request on the control channel. It is meant for the present process, so it is never held."""
-        self._is_exit_requested |= _object(parts[0]).get("msg_type") == "shutdown_request"
+        if _object(parts[0]).get("msg_type") == "shutdown_request":
+            self._is_exit_requested = True
+            self.journal.on_stop_requested()
         if self._channels:
             self._channels.send("control", parts)
 
@@ -212,7 +222,8 @@ class Kernel(Hosted):
             raise ConnectionError("the kernel has exited")
         message_id = uuid.uuid4().hex
         reply = self._own_requests[message_id] = asyncio.get_running_loop().create_future()
-        self._channels.send("shell", message(kind, content, self._own_session, message_id=message_id))
+        parts = message(kind, content, self._own_session, message_id=message_id)
+        self._channels.send("shell", self._numbered(message_id, parts) if kind == "execute_request" else parts)
         return await reply
 
     @override
@@ -234,6 +245,14 @@ class Kernel(Hosted):
         self.journal.on_exit(held=())
         self.flusher.flush()
 
+    def _numbered(self, request: str, parts: list[bytes]) -> list[bytes]:
+        """Numbers an execute request. A checkpoint and the journal both record that, which shows whose results a restore has."""
+        self._last_number += 1
+        order = [self._process["id"], self._last_number]
+        if self.journal.on_sent(request, order):
+            self.flusher.hasten()
+        return [*parts[:2], json.dumps(_object(parts[2]) | {ORDER_KEY: order}).encode(), *parts[3:]]
+
     def _reset_widgets(self) -> None:
         with _tracking_widgets():
             self._widgets.close()
@@ -244,11 +263,12 @@ class Kernel(Hosted):
             self.journal.set_connected({client.owner for client in self._clients.values() if client.link})
 
     async def _supervise(self, exited: asyncio.Future[int], channels: Channels, report: KillReport) -> None:
-        handshake = spawn(self._shake_hands())
+        handshake = spawn(self._shake_hands(channels))
         code = await exited
         handshake.cancel()
         self.is_ready = self.has_run_code = False
         await asyncio.sleep(LAST_MESSAGES_S)
+        await channels.drain()
         channels.close()
         self._channels, self._has_iopub, self.exit_code = None, False, code
         reason = out_of_memory_message() if code == -signal.SIGKILL and report.write() else None
@@ -261,6 +281,7 @@ class Kernel(Hosted):
         held = {str(_object(parts[0]).get("msg_id")) for _, _, parts in self._held}
         if not self._is_exit_requested:
             self.journal.mark_lost(held, reason)
+            self.journal.mark_unreached(held)
         self.journal.on_exit(held)
         while self._own_requests:
             if not (reply := self._own_requests.popitem()[1]).done():
@@ -294,13 +315,14 @@ class Kernel(Hosted):
         self.publish(Entry("iopub", parts, is_essential=True))
         self.journal.on_message(kind, str(_object(parent).get("msg_id")), parts)
 
-    async def _shake_hands(self) -> None:
+    async def _shake_hands(self, channels: Channels) -> None:
         """Waits for the kernel's first broadcast, and then sends the held inputs. Output from before that broadcast can be lost."""
         while True:
             self._is_ipython = (await self.request("kernel_info_request", {})).get("implementation") == "ipython"
             if self._has_iopub:
                 break
             await asyncio.sleep(HANDSHAKE_RETRY_S)
+        self._process["restore"] = channels.read_restore()
         self.is_ready, self.active_at = True, time.time()
         self.publish(self._status("idle"))
         held, self._held = self._held, []
