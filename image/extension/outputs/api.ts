@@ -8,6 +8,7 @@ import { Notification } from '@jupyterlab/apputils';
 import type { IOutput } from '@jupyterlab/nbformat';
 import type { KernelMessage } from '@jupyterlab/services';
 import { request } from '../request.ts';
+import type { LossReport } from './lost-cells.ts';
 
 /** Special revisions: `partial` means that the page has an unknown part of a run's output, and `complete` that it has all of it. */
 export const partial = 0;
@@ -50,8 +51,8 @@ export interface Run {
   readonly state: 'queued' | 'running' | 'ended';
   /** The run's state when its kernel was lost; null if the kernel was not lost. */
   readonly lost: 'queued' | 'running' | null;
-  /** A message for the user, if the kernel was lost for a reason that would recur, such as the memory limit. */
-  readonly lostReason?: string | null;
+  /** The journal ended before the run did. */
+  readonly isStale?: boolean;
   /** The server does not merge this run, because the file no longer matches the notebook in which it ran. */
   readonly isConflict: boolean;
   /** The page that started the run has disconnected, and the run is unfinished or has output that is in no file. */
@@ -91,12 +92,18 @@ export interface FileState {
 const post = <T>(action: string, body: object, keepalive: boolean = false): Promise<T> =>
   request<T>(`api/regent/outputs/${action}`, { method: 'POST', body: JSON.stringify(body), keepalive });
 
-/**
- * Returns the runs that are unfinished, have new output, or need a decision.
- * @param elsewhere includes the runs of other paths that may be this notebook, such as one whose file was moved
- */
-export const follow = (path: string, cursors: Record<string, Cursor>, elsewhere: boolean): Promise<{ runs: Run[]; isCurrent: boolean }> =>
-  post('follow', { path, cursors, elsewhere });
+interface Query {
+  readonly path: string;
+  readonly cursors: Record<string, Cursor>;
+  /** Includes the runs of other paths that may be this notebook, such as one whose file was moved. */
+  readonly elsewhere: boolean;
+  /** The id of the page's kernel, and the page's requests that may be lost. */
+  readonly kernel: string | undefined;
+  readonly suspects: readonly string[];
+}
+
+/** Returns the runs that are unfinished, have new output, or need a decision. A server of 0.8.0 sends no `loss`. */
+export const follow = (query: Query): Promise<{ runs: Run[]; isCurrent: boolean; loss?: LossReport }> => post('follow', query);
 
 export const answer = (run: string, prompt: string, value: string): Promise<void> => post('answer', { run, prompt, value });
 

@@ -2,6 +2,9 @@
 import { NotebookActions, type NotebookPanel } from '@jupyterlab/notebook';
 import { Widget } from '@lumino/widgets';
 import type { Run } from './api.ts';
+import { sourceOf } from './code.ts';
+import type { LostRun } from './losses.ts';
+import { cellNames, describeLoss, excerpt, type LostCell } from './lost-cells.ts';
 import type { NotebookRuns } from './notebook-runs.ts';
 import { isForeign } from './restore.ts';
 
@@ -12,13 +15,14 @@ interface Message {
   readonly isLong?: boolean;
 }
 
-const excerptLength = 30;
 const mostExcerpts = 3;
+const doubleClickMs = 500;
 
 export class Banner extends Widget {
   readonly #panel: NotebookPanel;
   readonly #runs: NotebookRuns;
   #message: Message | undefined;
+  #isFrozen = false;
 
   constructor(panel: NotebookPanel, runs: NotebookRuns) {
     super();
@@ -30,14 +34,19 @@ export class Banner extends Widget {
   }
 
   refresh(): void {
+    if (this.#isFrozen || this.isDisposed) return;
     const before = this.#message;
-    const message = this.#offer() ?? this.#lost() ?? this.#progress();
+    const lost = this.#runs.lostCells;
+    const isKnown = this.#runs.losses.process.variables !== 'pending';
+    for (const [index, cell] of this.#panel.content.widgets.entries())
+      cell.toggleClass('regent-mod-mayHaveRun', isKnown && ['interrupted', 'started', 'queued'].includes(lost.get(index)?.fate ?? ''));
+    const message = this.#offer() ?? this.#lost(lost) ?? this.#progress();
     this.#message = message;
     if (message?.text === before?.text) return;
     const text = Object.assign(document.createElement('span'), { textContent: message?.text, title: message?.text });
     const buttons = Object.keys(message?.actions ?? {}).map((label) => {
       const button = Object.assign(document.createElement('button'), { textContent: label });
-      button.addEventListener('click', () => this.#message?.actions[label]?.());
+      button.addEventListener('click', () => this.#act(label));
       return button;
     });
     this.node.replaceChildren(text, ...buttons);
@@ -47,25 +56,45 @@ export class Banner extends Widget {
     this.parent?.fit();
   }
 
-  #lost(): Message | undefined {
-    const lost = this.#runs.reported.filter((run) => run.lost && this.#index(run) >= 0);
-    if (lost.length === 0) return undefined;
-    const interrupted = lost.filter((run) => run.lost === 'running');
-    const queued = lost.filter((run) => run.lost === 'queued');
-    const reason = lost.findLast((run) => run.lostReason)?.lostReason;
-    const sentences = [
-      reason ?? 'The kernel was lost.',
-      ...interrupted.map((run) => `${this.#names([run])} (${excerpt(run)}) was interrupted.`),
-      ...(queued.length > 0 ? [`${this.#names(queued)} never ran.`] : []),
-    ];
-    const run = (): void => {
-      const { content, sessionContext } = this.#panel;
-      const cells = lost.flatMap((one) => content.widgets[this.#index(one)] ?? []);
-      void sessionContext.ready.then(() => NotebookActions.runCells(content, cells, sessionContext));
+  /** The banner stays for a moment. Otherwise the second half of a double click would hit what moves there, such as Delete Cell. */
+  #act(label: string): void {
+    this.#isFrozen = true;
+    for (const button of this.node.querySelectorAll('button')) button.disabled = true;
+    setTimeout(() => {
+      this.#isFrozen = false;
+      for (const button of this.node.querySelectorAll('button')) button.disabled = false;
+      this.refresh();
+    }, doubleClickMs);
+    this.#message?.actions[label]?.();
+  }
+
+  #lost(lost: ReadonlyMap<number, LostRun>): Message | undefined {
+    if (lost.size === 0) return undefined;
+    const { content, sessionContext } = this.#panel;
+    const { process } = this.#runs.losses;
+    const cells = Array.from(lost, ([index, { fate }]) => ({
+      index,
+      fate,
+      source: content.widgets[index]?.model.sharedModel.source ?? '',
+    }));
+    // Without variables, the notebook starts over. Otherwise the requests continue in their order.
+    if (process.variables === 'lost') cells.sort((one, other) => one.index - other.index);
+    const reason = Array.from(lost.values()).findLast((run) => run.reason)?.reason ?? undefined;
+    const dismiss = (): void => this.#runs.settle('dismiss', Array.from(lost.values()));
+    const run = (chosen: readonly LostCell[]) => (): void => {
+      const widgets = chosen.flatMap(({ index }) => content.widgets[index] ?? []);
+      // This also withdraws the offer from other pages.
+      dismiss();
+      void sessionContext.ready.then(() => NotebookActions.runCells(content, widgets, sessionContext));
     };
-    const label = lost.length > 1 ? 'Run these cells' : 'Run this cell';
-    const dismiss = (): void => this.#runs.settle('dismiss', lost);
-    return { text: sentences.join(' '), actions: { ...(!reason && { [label]: run }), Dismiss: dismiss }, isLong: Boolean(reason) };
+    const unfinished = cells.filter(({ fate }) => fate !== 'finished');
+    const mayResume = process.variables === 'lost' && unfinished.length > 0 && unfinished.length < cells.length;
+    const offers = {
+      [cells.length > 1 ? 'Run these cells' : 'Run this cell']: run(cells),
+      ...(mayResume && { 'Skip finished cells': run(unfinished) }),
+    };
+    const actions = { ...(!reason && process.variables !== 'pending' && offers), Dismiss: dismiss };
+    return { text: describeLoss(cells, process, reason, this.#hasCode), actions, isLong: true };
   }
 
   #offer(): Message | undefined {
@@ -94,14 +123,14 @@ export class Banner extends Widget {
   }
 
   #names(runs: readonly Run[]): string {
-    return cellNames(runs.map((run) => this.#index(run)));
+    return cellNames(
+      runs.map((run) => this.#index(run)),
+      this.#hasCode,
+    );
   }
-}
 
-export const cellNames = (indices: readonly number[]): string =>
-  `${indices.length > 1 ? 'Cells' : 'Cell'} ${indices.map((index) => index + 1).join(', ')}`;
-
-function excerpt({ source }: Run): string {
-  const start = source.trim().split('\n', 1).join('').slice(0, excerptLength);
-  return `“${start}${start === source.trim() ? '' : '…'}”`;
+  readonly #hasCode = (index: number): boolean => {
+    const model = this.#panel.content.widgets[index]?.model;
+    return model?.type === 'code' && sourceOf(model) !== '';
+  };
 }

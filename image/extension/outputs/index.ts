@@ -5,6 +5,7 @@ import { KernelConnection } from '@jupyterlab/services';
 import { Banner } from './banner.ts';
 import { ContentsBridge } from './contents.ts';
 import { InputBox } from './input-box.ts';
+import { notifyOfLosses, suppressRestartDialog } from './loss-notice.ts';
 import { NotebookRuns, type NotebookContext } from './notebook-runs.ts';
 import { warnOfDiscard, warnOfSaveAs } from './warnings.ts';
 import './style.css';
@@ -40,6 +41,7 @@ const plugin: JupyterFrontEndPlugin<void> = {
         notebooks.set(context.model, (runs = new NotebookRuns(context)));
         bridge.add(runs);
         warnOfSaveAs(runs);
+        notifyOfLosses(runs);
       }
       return runs;
     };
@@ -47,11 +49,12 @@ const plugin: JupyterFrontEndPlugin<void> = {
       createNew(panel: NotebookPanel, context: NotebookContext) {
         const runs = runsOf(context);
         warnOfDiscard(panel, runs);
+        suppressRestartDialog(panel);
         const [banner, input] = [new Banner(panel, runs), new InputBox(panel.content, runs)];
         panel.contentHeader.addWidget(banner);
         runs.changed.connect(() => banner.refresh(), banner);
         runs.changed.connect(() => input.refresh(), banner);
-        context.model.cells.changed.connect(() => queueMicrotask(() => banner.isDisposed || banner.refresh()), banner);
+        context.model.cells.changed.connect(() => queueMicrotask(() => banner.refresh()), banner);
         return banner;
       },
     });

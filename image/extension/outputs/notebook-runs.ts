@@ -19,6 +19,7 @@ import {
 } from './api.ts';
 import { checksum } from './checksum.ts';
 import { Code, sourceOf } from './code.ts';
+import { Losses, type LostRun } from './losses.ts';
 import { Poller } from './poller.ts';
 import { belongsTo, cellsFor } from './restore.ts';
 import { ShownRun } from './shown-run.ts';
@@ -41,6 +42,7 @@ export class NotebookRuns {
   readonly changed: Signal<this, void> = new Signal(this);
   /** The server's last report. */
   reported: readonly Run[] = [];
+  readonly losses: Losses = new Losses();
   readonly #poller = new Poller(() => this.#poll());
   /** The run that each cell shows, by cell id. */
   readonly #shown = new Map<string, ShownRun>();
@@ -68,12 +70,24 @@ export class NotebookRuns {
   /** Incremented by every change that makes the response to a pending poll stale. */
   #generation = 0;
   #isEnabled = false;
+  #hasLosses = false;
 
   constructor(context: NotebookContext) {
     this.context = context;
     this.#saved = new Code(context.model);
     const { model, sessionContext } = context;
     sessionContext.kernelChanged.connect((_, { newValue }) => newValue && this.#watch(newValue));
+    sessionContext.statusChanged.connect((_, status) => {
+      if (status === 'restarting') this.losses.onRestart();
+      else if (status === 'autorestarting') this.losses.onLost();
+      else return;
+      this.changed.emit();
+      this.#invalidate();
+    });
+    this.losses.load(context.path);
+    const storeLosses = (): void => this.losses.store(context.path);
+    addEventListener('pagehide', storeLosses);
+    context.disposed.connect(() => removeEventListener('pagehide', storeLosses));
     sessionContext.connectionStatusChanged.connect(() => this.#poller.wake());
     this.#onCellsChanged(Array.from(model.cells));
     model.cells.changed.connect((_, { newValues }) => this.#onCellsChanged(newValues));
@@ -98,6 +112,21 @@ export class NotebookRuns {
   /** The runs that the user can restore. */
   get offered(): readonly Run[] {
     return this.reported.filter(({ id, isUnsaved }) => this.#skipped.has(id) && (isUnsaved || this.#own.has(id)));
+  }
+
+  /** The lost runs that cells of this page would repeat, by the cell's index, in the order of their requests. */
+  get lostCells(): Map<number, LostRun> {
+    const code = this.#presentCode();
+    const cellIds = new Map(Array.from(this.#shown.values(), ({ id, cellId }) => [id, cellId]));
+    const cellOf = ({ id, request }: LostRun): string | undefined => {
+      if (cellIds.has(id) || request === undefined) return cellIds.get(id);
+      // If the file stores no cell ids, a reload has changed them.
+      const cellId = code.source(request.cellId) === undefined ? (code.ids[request.index] ?? '') : request.cellId;
+      const isReplaced = ![undefined, request.replaces].includes(this.#shown.get(cellId)?.id);
+      return !isReplaced && checksum(code.source(cellId) ?? '') === request.checksum ? cellId : undefined;
+    };
+    const found = this.losses.runs.map((run) => [code.ids.indexOf(cellOf(run) ?? ''), run] as const);
+    return new Map(found.filter(([index]) => index >= 0));
   }
 
   /** The indices of the cells that are running or queued. */
@@ -173,8 +202,9 @@ export class NotebookRuns {
   }
 
   /** Dismisses lost runs or discards offered ones on the server, which removes them from the banner of every page. */
-  settle(action: 'dismiss' | 'discard', runs: readonly Run[]): void {
+  settle(action: 'dismiss' | 'discard', runs: readonly { readonly id: string }[]): void {
     const ids = runs.map(({ id }) => id);
+    this.losses.forget(ids);
     change(action, this.context.path, ids);
     this.reported = this.reported.filter(({ id }) => !ids.includes(id));
     this.changed.emit();
@@ -240,13 +270,17 @@ export class NotebookRuns {
 
   /** Adds a hint to each execute request. It wraps `requestExecute`, because JupyterLab has no hook for a request's metadata. */
   #watch(kernel: Kernel.IKernelConnection): void {
+    this.losses.onRestart();
+    this.#invalidate();
     const requestExecute = kernel.requestExecute.bind(kernel);
     kernel.requestExecute = (content, disposeOnDone, metadata) => {
       const cellId = metadata?.['cellId'];
       const hint = this.#isEnabled && typeof cellId === 'string' && this.#hint(cellId);
       if (!hint) return requestExecute(content, disposeOnDone, metadata);
       const future = requestExecute(content, disposeOnDone, { ...metadata, regent: hint });
-      void this.#track(new ShownRun(future.msg.header.msg_id, cellId, content.code, partial), future.done);
+      const [id, { index = 0, replaces }] = [future.msg.header.msg_id, hint];
+      this.losses.onSent({ id, cellId, index, replaces, checksum: checksum(content.code.trim()), seen: 'queued' });
+      void this.#track(new ShownRun(id, cellId, content.code, partial), future.done);
       return future;
     };
     kernel.anyMessage.connect((_, { msg }) => this.#onMessage(msg));
@@ -277,7 +311,7 @@ export class NotebookRuns {
     this.#own.add(run.id);
     this.#show(run);
     this.#generation += 1;
-    if (this.reported.some(({ id, cellId }) => id === previous?.id || cellId === run.cellId)) this.#poller.wake();
+    if (this.#hasLosses || this.reported.some(({ id, cellId }) => id === previous?.id || cellId === run.cellId)) this.#poller.wake();
     const [{ status }] = await Promise.allSettled([done]);
     const wasAsked = Array.from(this.#unanswered.values()).includes(run.id);
     if (wasAsked) this.context.sessionContext.session?.kernel?.removeInputGuard();
@@ -290,8 +324,10 @@ export class NotebookRuns {
     this.#invalidate();
   }
 
-  #onMessage({ header, parent_header: parent }: KernelMessage.IMessage): void {
+  #onMessage(message: KernelMessage.IMessage): void {
+    const { header, parent_header: parent } = message;
     if (!('msg_id' in parent)) return;
+    this.losses.onMessage(message, parent.msg_id);
     if (header.msg_type === 'input_request') this.#unanswered.set(header.msg_id, parent.msg_id);
     if (header.msg_type === 'input_reply') this.#unanswered.delete(parent.msg_id);
     if (header.msg_id.startsWith('regent-dropped-')) this.#incomplete.add(parent.msg_id);
@@ -302,15 +338,21 @@ export class NotebookRuns {
 
   async #poll(): Promise<boolean> {
     await pendingChanges();
-    if (!this.#isEnabled || this.context.isDisposed) return false;
+    // Without kept outputs, the page asks only whether a restarted kernel has its variables.
+    if (this.context.isDisposed || !(this.#isEnabled || this.#awaitsKernel)) return false;
     const generation = this.#generation;
     const cursors = {
       ...Object.fromEntries(Array.from(this.#skipped, (id) => [id, null])),
       ...Object.fromEntries(Array.from(this.#shown.values(), ({ id, cursor }) => [id, cursor])),
     };
-    const report = await follow(this.context.path, cursors, this.#pollsForOtherPaths > 0);
+    const { path, sessionContext } = this.context;
+    const kernel = sessionContext.session?.kernel?.id;
+    const knowsKernel = kernel !== undefined || sessionContext.isReady;
+    const report = await follow({ path, cursors, elsewhere: this.#pollsForOtherPaths > 0, kernel, suspects: this.losses.suspects });
     if (generation !== this.#generation || this.context.isDisposed) return true;
-    const runs = this.#ofThisNotebook(report.runs);
+    if (report.loss && report.isCurrent) change('dismiss', path, this.losses.update(report.loss, knowsKernel));
+    this.#hasLosses = this.losses.runs.length > 0;
+    const runs = this.#isEnabled ? this.#ofThisNotebook(report.runs) : [];
     this.#pollsForOtherPaths = runs.some((run) => this.#isOfOtherPath(run)) ? pollsForOtherPaths : this.#pollsForOtherPaths - 1;
     this.#apply(runs, report.isCurrent);
     // The server stops reporting a finished run, because it expects the page that started the run to save it. After a reload from disk this
@@ -319,7 +361,12 @@ export class NotebookRuns {
     const ended = this.offered.filter(({ id, cellId }) => this.#own.has(id) && !isReplaced(cellId) && !runs.some((run) => run.id === id));
     this.reported = [...runs, ...ended];
     this.changed.emit();
-    return !report.isCurrent || runs.some(({ id, state }) => state !== 'ended' && !this.shownRun(id)?.isDirect);
+    const isFollowing = runs.some(({ id, state }) => state !== 'ended' && !this.shownRun(id)?.isDirect);
+    return !report.isCurrent || isFollowing || (report.loss !== undefined && this.#awaitsKernel);
+  }
+
+  get #awaitsKernel(): boolean {
+    return this.losses.process.variables === 'pending' && Boolean(this.context.sessionContext.session?.kernel);
   }
 
   /** A server of 0.4.0 sends no path, and reports only the runs of the requested one. */

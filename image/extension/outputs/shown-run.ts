@@ -46,7 +46,8 @@ export class ShownRun {
       this.revision = this.#heldRevision = run.revision;
       const outputs = joinStreams(this.#pieces.values());
       // The journal of a dead container lacks the last seconds of output. Keep the cell's output if this page has received more.
-      const hasMore = run.lost && this.#hasReceived && JSON.stringify(cell.outputs.toJSON()).length > JSON.stringify(outputs).length;
+      const hasMore =
+        (run.lost || run.isStale) && this.#hasReceived && JSON.stringify(cell.outputs.toJSON()).length > JSON.stringify(outputs).length;
       if (!hasMore) this.#render(cell, outputs);
       // The `execution` metadata holds the timestamps of the cell's previous run.
       if (!this.#hasReceived) cell.deleteMetadata('execution');

@@ -2,7 +2,7 @@
 import { Dialog } from '@jupyterlab/apputils';
 import type { NotebookPanel } from '@jupyterlab/notebook';
 import { MessageLoop } from '@lumino/messaging';
-import { cellNames } from './banner.ts';
+import { cellNames } from './lost-cells.ts';
 import type { NotebookRuns } from './notebook-runs.ts';
 
 let pending: string | undefined;

@@ -73,10 +73,6 @@ test('a report that is scheduled in the page fails once, is retried, and is mail
   assert.ok(((await reader.locator('img').boundingBox())?.width ?? 0) > 300, 'the chart is shown');
 
   await healthy([killed]);
-  // The open notebook's kernel has died with the leader.
-  await page.addLocatorHandler(page.getByRole('dialog', { name: 'Kernel Restarting' }), (dialog) =>
-    dialog.locator('.jp-mod-accept').click(),
-  );
   await page.getByText('Not yet mailed').waitFor({ state: 'detached' });
   await page.getByRole('button', { name: 'Run With… sales' }).click();
   await page.getByLabel('Past date').fill('2026-03-01');

@@ -174,8 +174,7 @@ function cases(): void {
     await gateway.follow({ epoch: 2, container: null });
     await serveFrom('lab-s0-g1-i2', 3);
 
-    await page.getByText('It will restart automatically').waitFor();
-    await page.locator('.jp-Dialog .jp-mod-accept').click();
+    await page.getByText('The kernel of open.ipynb was lost.').waitFor();
     await cell(0).getByText('[*]:').waitFor({ state: 'detached' });
     await kernelIsIdle();
     await runActiveCell();

@@ -8,6 +8,7 @@ import { Fleet } from './kernels/fleet.ts';
 import { isInNamespace, rerunInNamespace } from '../../contract/namespace.ts';
 import { clientCases } from './outputs/clients.ts';
 import { heldCases } from './outputs/held.ts';
+import { lostCellCases } from './outputs/lost-cells.ts';
 import { pageCases } from './outputs/pages.ts';
 import { widgetCases } from './outputs/widgets.ts';
 import { noNode } from '../../contract/ports/real-node.ts';
@@ -30,6 +31,7 @@ function cases(): void {
   widgetCases(() => fleet);
   // These come last, because they kill containers.
   pageCases(() => fleet);
+  lostCellCases(() => fleet);
 }
 
 if (isInNamespace) describe('outputs', cases);

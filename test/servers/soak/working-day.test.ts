@@ -103,7 +103,7 @@ test('clone, install, train through a closed browser and a killed leader, compar
   browser = await newBrowser();
   tab = await open(browser);
   await showsProgress(tab, '7/10');
-  await tab.banner.getByText(/Cell 3 .* was interrupted/).waitFor();
+  await tab.banner.getByText(/Cell 3 .* had started/).waitFor();
   await upload('epoch7', '');
   await tab.runAll();
   await showsProgress(tab, 'trained with 0.2');

@@ -126,7 +126,7 @@ export function statusCases(current: () => World): void {
     await explains(`regent-${names.indexOf(victim.taskId)}: unreachable`);
     fleet.drop(victim);
     fleet.sendRoster();
-    await dismiss('Kernel Restarting');
+    await page.locator('.jp-toast-message', { hasText: 'was lost' }).waitFor();
     await explains('Missing containers: 1 of 3');
     await fleet.add();
     names = assignHostnames(fleet);

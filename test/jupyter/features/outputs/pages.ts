@@ -96,7 +96,7 @@ export function pageCases(current: () => Fleet): void {
     for (const tab of [first, second]) {
       await tab.shows(1, 'before\nbetween\n');
       await tab.showsCounts('1******');
-      await tab.banner.getByText('Cell 2 is running. Cells 3, 4, 5, 6, 7 are queued.').waitFor();
+      await tab.banner.getByText('Cell 2 is running. Cells 3–7 are queued.').waitFor();
     }
     proxy.target = null;
     await kill(current().leader);
@@ -262,6 +262,7 @@ export function pageCases(current: () => Fleet): void {
       const train = `def train():\n${`print("${name}: epoch 1, loss 0.42", flush=True)\n${gate(name)}`.replaceAll(/^/gm, '    ')}`;
       writeFileSync(join(fleet.share, `notebooks/${name}.py`), train);
       const sources = ['print("loaded")', `from ${name} import train\ntrain()`, 'print("evaluated")', 'print("exported")'];
+      for (const { container } of fleet.members) container.inside('echo all > /etc/regent/checkpoints');
       const notebook = await Notebook.create(fleet, `${name}.ipynb`, sources);
       let tab = await Tab.open(browser, notebook);
       await tab.runAll();
@@ -272,9 +273,11 @@ export function pageCases(current: () => Fleet): void {
       const output = `${name}: epoch 1, loss 0.42\n`;
       await becomes(() => notebook.printed, ['loaded\n', output, '', '']);
 
-      if (isOpen) await tab.page.locator('.jp-Dialog', { hasText: 'Kernel Restarting' }).locator('.jp-mod-accept').click();
-      else tab = await Tab.open(browser, notebook);
-      await tab.banner.getByText(/Cell 2 \(“from \w+ import train…”\) was interrupted\. Cells 3, 4 never ran\./).waitFor();
+      if (!isOpen) tab = await Tab.open(browser, notebook);
+      const fate = isOpen ? 'was interrupted' : 'had started, and may have finished';
+      await tab.banner
+        .getByText(`Its variables are back. Cell 2 (“from ${name} import train…”) ${fate}. Cells 3–4 may have run.`)
+        .waitFor();
       await tab.shows(1, output);
       await tab.showsCounts('1   ');
       if (!isOpen && process.env['REGENT_PICTURES'] !== undefined) {
@@ -288,7 +291,8 @@ export function pageCases(current: () => Fleet): void {
       await tab.showsCounts('1123');
       await tab.banner.waitFor({ state: 'hidden' });
       await tab.save();
-      assert.deepEqual(notebook.printed, ['loaded\n', output, 'evaluated\n', 'exported\n']);
+      const printed = notebook.printed.map((text) => text.replaceAll(/^regent: .*\n/gm, ''));
+      assert.deepEqual(printed, ['loaded\n', output, 'evaluated\n', 'exported\n']);
     });
   }
 }

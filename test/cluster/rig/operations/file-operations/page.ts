@@ -26,7 +26,6 @@ export function pageTests(): void {
     await page.getByText('Python 3 (ipykernel) | Idle').first().waitFor();
     await page.locator('.jp-Cell .cm-content').click();
     await page.keyboard.press('Control+Enter');
-    await page.locator('.jp-Dialog', { hasText: 'Kernel Restarting' }).locator('.jp-mod-accept').click();
 
     const assertExplained = async (): Promise<void> => {
       const banner = page.locator('.regent-OutputsBanner', { hasText: 'was interrupted' });
