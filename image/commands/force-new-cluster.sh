@@ -7,6 +7,8 @@ request=/run/regent/force-new-cluster
 # Tells a later daemon that etcd is down because of this script, which it should then repeat.
 unfinished=/run/regent/rebuild-unfinished
 
+. ./etcd-space.sh
+
 # Prints the revision if the member answers a linearizable read.
 leads() {
   fields=$(etcdctl --command-timeout=1s get /regent/serves -w fields 2>/dev/null)
@@ -42,8 +44,7 @@ fi
 touch $request $unfinished
 trap 'rm -f $request' EXIT
 
-# SIGTERM first: the latest commit index is in memory, and --force-new-cluster discards entries that are not known to be committed
-# (etcd pull request 20055).
+# SIGTERM first: the latest commit index is in memory, and an image of an earlier release discards the entries above the one on disk.
 sv down etcd
 await_exit || { sv kill etcd; await_exit; }
 # `once` until it leads: a failed start must not stop the container, which holds the only copy.
@@ -54,5 +55,6 @@ for _ in {1..15}; do
   revision=$(leads) && sv up etcd && rm $unfinished && echo "$revision" && exit
   runs || break
 done
-echo 'it does not lead' >&2
+missing=$(missing_mib)
+if [ "$missing" = 0 ]; then echo 'it does not lead'; else echo "its disk is full, and a recovery needs $missing MiB more"; fi >&2
 exit 1

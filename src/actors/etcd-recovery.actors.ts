@@ -1,6 +1,6 @@
 /** The effects of a recovery after a quorum loss. They decide nothing. */
 import type { MemberStatus } from '../domain/etcd/leadership.ts';
-import type { ChosenSurvivor, RecoverySurvey, Sighting } from '../domain/etcd/recovery-plan.ts';
+import type { ChosenSurvivor, RecoverySurvey, Sighting } from '../domain/etcd/recovery-survey.ts';
 import type { ReachableNode } from '../domain/mesos/observations.ts';
 import type { Ports } from '../ports/ports.ts';
 import { effect } from './effect.ts';
@@ -34,7 +34,9 @@ export function defineRecoveryActors({ etcd, shell, store }: Pick<Ports, 'etcd' 
 
   async function askContainer(node: ReachableNode, needsUsage: boolean, signal: AbortSignal): Promise<Partial<Sighting>> {
     const local = await shell.probeEtcd(node, signal).catch(unanswered);
-    return { local, usage: needsUsage && local !== undefined ? await shell.readEtcdUsage(node, signal).catch(unanswered) : undefined };
+    if (local === undefined) return {};
+    const usage = needsUsage ? shell.readEtcdUsage(node, signal).catch(unanswered) : undefined;
+    return { local, ...(await shell.readEtcdDisk(node, signal).catch(unanswered)), usage: await usage };
   }
 
   return {

@@ -77,6 +77,7 @@ export const statusSchema = s.object<ClusterStatus>({
     s.object<QuorumLoss>({
       survivor: s.nullable(s.string('Task id of the member from which a recovery would force a new cluster')),
       revision: s.optional(s.string("The survivor's etcd revision")),
+      fullDisk: s.optional(s.string("Which disk lacks how much space, if the survivor's is too full for a recovery")),
       hostsToKeepOff: messages('Hosts of the members that do not respond but may still run'),
       possiblyAhead: s.optional(messages('Task ids of the members that may have writes which the survivor, or else the snapshot, lacks')),
       isProvisional: s.optional(s.boolean('Present until all members have been polled')),

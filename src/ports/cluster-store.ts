@@ -4,7 +4,7 @@ import type { StoredCommands } from '../domain/changes/operator-commands.ts';
 import type { ContainerSpec } from '../domain/containers/container-spec.ts';
 import type { Rollout } from '../domain/changes/rollout.ts';
 import type { DaemonLock } from './daemon-lock.ts';
-import type { ChosenSurvivor } from '../domain/etcd/recovery-plan.ts';
+import type { ChosenSurvivor } from '../domain/etcd/recovery-survey.ts';
 
 /** A launch, recorded before it is sent to Mesos, so that a later daemon can reconcile the task instead of launching it again. */
 export interface LaunchIntent {

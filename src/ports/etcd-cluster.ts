@@ -1,6 +1,6 @@
 import type { Leader, MemberStatus } from '../domain/etcd/leadership.ts';
 import type { ListedMember } from '../domain/etcd/membership.ts';
-import type { PeerView } from '../domain/etcd/recovery-plan.ts';
+import type { PeerView } from '../domain/etcd/recovery-survey.ts';
 import type { ServingLease } from '../domain/jupyter/serving-lease.ts';
 
 /** The address of a container's etcd. */

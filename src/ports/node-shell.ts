@@ -3,7 +3,7 @@ import type { EtcdLimits } from '../domain/etcd/etcd-limits.ts';
 import type { VersionedRoster } from '../domain/jupyter/kernel-lease.ts';
 import type { Kernel, SaveDeadline, SavedKernels, Work } from '../domain/jupyter/kernels.ts';
 import type { EtcdUsage } from '../domain/etcd/quorum-recovery.ts';
-import type { LocalState } from '../domain/etcd/recovery-plan.ts';
+import type { EtcdDisk, LocalState } from '../domain/etcd/recovery-survey.ts';
 import type { EtcdSeed, Snapshot } from '../domain/etcd/snapshots.ts';
 import type { JupyterFailure, JupyterProbeResult } from '../domain/mesos/observations.ts';
 
@@ -94,6 +94,8 @@ export interface NodeShell {
   rebuildEtcd(node: Node, leaves: string | null, signal: AbortSignal): Promise<string>;
   /** Whether a call of `rebuildEtcd` is running or has left etcd stopped, or else whether the member has data. etcd need not run. */
   probeEtcd(node: Node, signal: AbortSignal): Promise<LocalState>;
+  /** Reads the position of the member's log, and checks the free space. etcd need not run. */
+  readEtcdDisk(node: Node, signal: AbortSignal): Promise<EtcdDisk>;
   /** Lists the etcd snapshots in the share, newest first. */
   listSnapshots(node: Node, signal: AbortSignal): Promise<readonly Snapshot[]>;
   /**
@@ -174,6 +176,7 @@ export interface NodeShell {
 export const unfencedShellMethods = [
   'readEtcdUsage',
   'probeEtcd',
+  'readEtcdDisk',
   'listSnapshots',
   'listKernels',
   'probeJupyter',

@@ -406,6 +406,7 @@ export class SimContainers {
           if (this.#etcd.unfinished.has(taskId)) return rebuilding === undefined ? 'failed' : 'recovering';
           return this.#etcd.hasData(taskId) ? 'present' : 'absent';
         }),
+      readEtcdDisk: (node, signal) => run(node, signal, [20, 100], ({ taskId }) => ({ log: this.#etcd.logOf(taskId) })),
       listSnapshots: (node, signal) => run(node, signal, [20, 100], (container) => this.#snapshotsSeenBy(container)),
       saveSnapshot: (node, { isUndo }, signal) => run(node, signal, [20, 400], (container) => this.#saveSnapshot(container, isUndo)),
       restoreSnapshot: (node, wanted, signal) =>

@@ -7,8 +7,9 @@
  */
 import { RegentError } from '../domain/errors.ts';
 import type { MemberStatus } from '../domain/etcd/leadership.ts';
+import type { MemberLog } from '../domain/etcd/member-log.ts';
 import { peerUrlOf, quorum, type ListedMember } from '../domain/etcd/membership.ts';
-import type { PeerView } from '../domain/etcd/recovery-plan.ts';
+import type { PeerView } from '../domain/etcd/recovery-survey.ts';
 import type { ServingLease } from '../domain/jupyter/serving-lease.ts';
 import type { EtcdCluster, EtcdEndpoint } from '../ports/etcd-cluster.ts';
 import type { EtcdStart } from '../ports/node-shell.ts';
@@ -28,6 +29,10 @@ const firstTerm = 1;
 /** The state that results from applying all entries up to `index`. */
 export interface Log {
   readonly index: number;
+  /** The term of the last entry. */
+  readonly term: number;
+  /** The member ids of the voters. */
+  readonly voters: readonly string[];
   /** The etcd revision, which increases with each write of a key. */
   readonly revision: number;
   /** The keys that clients wrote. */
@@ -36,7 +41,7 @@ export interface Log {
   readonly right: ServingLease;
 }
 
-const emptyLog: Log = { index: 0, revision: 1, keys: new Map(), right: { holder: null, revision: '0' } };
+const emptyLog: Log = { index: 0, term: firstTerm, voters: [], revision: 1, keys: new Map(), right: { holder: null, revision: '0' } };
 
 interface Process {
   readonly taskId: Place;
@@ -125,6 +130,14 @@ export interface Truth {
 
 const isAhead = ({ log }: Process, other: Process): boolean => log.revision > other.log.revision && log.keys !== other.log.keys;
 
+const positionOf = ({ memberId, cluster, log: { term, index, voters } }: Process): MemberLog => ({
+  memberId,
+  clusterId: cluster.token,
+  term,
+  index,
+  voters,
+});
+
 export class SimEtcd {
   readonly #clock: VirtualClock;
   readonly #random: Random;
@@ -146,6 +159,8 @@ export class SimEtcd {
   readonly unfinished = new Set<Place>();
   /** Maximum extra time that a new learner needs to catch up. Followers lag by up to a fifth of it. */
   lagMs = 0;
+  /** Followers whose disks are so slow that they receive an entry only if the quorum needs them. */
+  readonly lagging = new Set<Place>();
   /** A separate generator, so that replication lag does not change the world's random sequence. */
   readonly #lags = new Random(11);
   #nextId = 1n;
@@ -211,10 +226,13 @@ export class SimEtcd {
     const voters = others.filter((other) => this.#isVoter(other) && this.runs(other.taskId));
     // Shortly after a connectivity change, the daemon's probe may have missed a member, so only the survivor's data is required.
     const isStable = this.#clock.now() - this.#changedMs > probeToRecoveryMs;
-    const reachable = voters.filter(
+    // A voter whose etcd has restarted or is down still reports the log on its disk.
+    const reachable = others.filter(
       (other) =>
         isStable &&
-        other.isServing &&
+        this.#isVoter(other) &&
+        other.log.voters.includes(other.memberId) &&
+        !this.unfinished.has(other.taskId) &&
         !this.frozen.has(other.taskId) &&
         this.#network.reaches(daemon, other.taskId) &&
         this.#network.reaches(other.taskId, daemon),
@@ -250,7 +268,7 @@ export class SimEtcd {
     const { cluster } = process;
     const revision = String(process.log.revision);
     this.#end(process);
-    process.log = this.#bumped(process.log);
+    process.log = { ...this.#bumped(process.log), voters: [process.memberId] };
     const forced: Cluster = {
       ...cluster,
       token: `${cluster.token} of ${taskId}`,
@@ -297,6 +315,12 @@ export class SimEtcd {
   /** Whether the container has a member's data, even if its process is stopped. */
   hasData(taskId: Place): boolean {
     return this.#running.has(taskId);
+  }
+
+  /** The log on a member's disk, even if its process is stopped. */
+  logOf(taskId: Place): MemberLog | undefined {
+    const process = this.#running.get(taskId);
+    return process && positionOf(process);
   }
 
   /** Whether a majority of some cluster's voters answers this member's container, without counting the member itself. */
@@ -619,7 +643,7 @@ export class SimEtcd {
       isLearner: false,
     }));
     const owner = clusterOf(peers[0]?.name ?? '');
-    const log = seed === emptyLog ? seed : this.#bumped({ ...seed, index: 0 });
+    const log = { ...(seed === emptyLog ? seed : this.#bumped(seed)), index: 0, term: firstTerm, voters: members.map(({ id }) => id) };
     const cluster: Cluster = {
       token,
       owner,
@@ -647,18 +671,23 @@ export class SimEtcd {
 
   #commit(cluster: Cluster, members: ListedMember[]): void {
     cluster.members = members;
-    this.#append(cluster, {});
+    this.#append(cluster, { voters: this.#voters(cluster).map(({ id }) => id) });
   }
 
   /** Commits an entry. The leader and enough followers for a quorum receive it at once, the others later. */
   #append(cluster: Cluster, change: Partial<Log>): void {
-    cluster.log = { ...cluster.log, ...change, index: cluster.log.index + 1 };
+    cluster.log = { ...cluster.log, ...change, index: cluster.log.index + 1, term: cluster.term };
     const { leader } = cluster;
     const followers = this.#connected(cluster).filter((process) => process !== leader);
     const first = this.#lags.int(0, followers.length);
     const inOrder = [...(leader === null ? [] : [leader]), ...followers.slice(first), ...followers.slice(0, first)];
+    inOrder.sort((a, b) => Number(this.#isLagging(a)) - Number(this.#isLagging(b)));
     for (const process of inOrder.slice(0, quorum(this.#voters(cluster).length))) process.log = cluster.log;
     for (const process of this.#processes(cluster)) this.#catchUpLater(process);
+  }
+
+  #isLagging(process: Process): boolean {
+    return this.lagging.has(process.taskId) && process.cluster.leader !== process;
   }
 
   #catchUpLater(process: Process): void {
@@ -671,7 +700,8 @@ export class SimEtcd {
       () => {
         process.isCatchingUp = false;
         const { leader } = cluster;
-        if (leader !== null && this.#running.get(process.taskId) === process && this.#meets(process, leader)) process.log = cluster.log;
+        const isReached = leader !== null && this.#running.get(process.taskId) === process && this.#meets(process, leader);
+        if (isReached && !this.#isLagging(process)) process.log = cluster.log;
         return quiet;
       },
       missingMs + this.#lags.int(1, 60 + this.lagMs / 5),

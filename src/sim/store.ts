@@ -11,7 +11,7 @@ import {
 import type { NameTable } from '../domain/containers/naming.ts';
 import { defaultCommands, type StoredCommands } from '../domain/changes/operator-commands.ts';
 import type { Rollout } from '../domain/changes/rollout.ts';
-import type { ChosenSurvivor } from '../domain/etcd/recovery-plan.ts';
+import type { ChosenSurvivor } from '../domain/etcd/recovery-survey.ts';
 import type { ClusterStore, LaunchIntent } from '../ports/cluster-store.ts';
 import type { Network, Place } from './network.ts';
 import type { VirtualClock } from './virtual-clock.ts';

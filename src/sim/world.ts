@@ -335,6 +335,7 @@ export class SimWorld {
     this.store.isMute = false;
     this.store.refusedReports = 0;
     this.etcd.lagMs = 0;
+    this.etcd.lagging.clear();
     this.mesos.broken.clear();
     this.mesos.failingLaunches = 0;
     this.mesos.droppedLaunches = 0;

@@ -7,7 +7,7 @@ import { Agent, request } from 'undici';
 import { RegentError, errorMessageOf } from '../../domain/errors.ts';
 import type { Leader, MemberStatus } from '../../domain/etcd/leadership.ts';
 import { etcdNameOf, peerUrlOf } from '../../domain/etcd/membership.ts';
-import type { PeerView } from '../../domain/etcd/recovery-plan.ts';
+import type { PeerView } from '../../domain/etcd/recovery-survey.ts';
 import type { EtcdEndpoint } from '../../ports/etcd-cluster.ts';
 import type { TlsAccess } from '../tls/authority.ts';
 

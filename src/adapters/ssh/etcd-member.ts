@@ -1,5 +1,6 @@
 /** The commands that start, recover, snapshot and restore the etcd member of a container. */
 import { RegentError } from '../../domain/errors.ts';
+import type { MemberLog } from '../../domain/etcd/member-log.ts';
 import { clientUrlOf, peerUrlOf } from '../../domain/etcd/membership.ts';
 import type { EtcdSeed, Snapshot } from '../../domain/etcd/snapshots.ts';
 import type { EtcdStart, Node, NodeShell } from '../../ports/node-shell.ts';
@@ -8,7 +9,7 @@ import { script } from './scripts.ts';
 
 type EtcdCommands = Pick<
   NodeShell,
-  'startEtcd' | 'rebuildEtcd' | 'probeEtcd' | 'readEtcdUsage' | 'listSnapshots' | 'saveSnapshot' | 'restoreSnapshot'
+  'startEtcd' | 'rebuildEtcd' | 'probeEtcd' | 'readEtcdDisk' | 'readEtcdUsage' | 'listSnapshots' | 'saveSnapshot' | 'restoreSnapshot'
 >;
 
 /** These paths also appear in the image's `etcdctl` wrapper and in etcd/client.py. */
@@ -21,7 +22,7 @@ export const etcdFiles = {
 
 /** No longer than a recovery polls a silent member anyway, so that a lost host does not delay it. */
 const probeMs = 4_000;
-const usageMs = 9_000;
+const readMs = 9_000;
 const snapshotsKept = 12;
 const python = 'python3 -ISEB /usr/lib/regent/python';
 const mib = 1024 ** 2;
@@ -53,9 +54,15 @@ export function etcdMemberCommands(pool: ConnectionPool, snapshotKey: string): E
       return state === 'recovering' || state === 'failed' || state === 'absent' ? state : 'present';
     },
 
+    async readEtcdDisk(node, signal) {
+      const deadline = AbortSignal.any([signal, AbortSignal.timeout(readMs)]);
+      const [missingMib, log] = (await pool.run(node, "reading etcd's log", script('read-etcd-disk'), deadline)).trim().split('\n');
+      return { missingMib: Number(missingMib), ...(log !== undefined && { log: JSON.parse(log) as MemberLog }) };
+    },
+
     async readEtcdUsage(node, signal) {
       // `timeout` cannot end a process that waits for a hung share.
-      const deadline = AbortSignal.any([signal, AbortSignal.timeout(usageMs)]);
+      const deadline = AbortSignal.any([signal, AbortSignal.timeout(readMs)]);
       const usage = (
         await pool.run(node, 'reading the usage record of etcd', `timeout 8 ${python}/regent_etcd_usage.py; true`, deadline)
       ).trim();

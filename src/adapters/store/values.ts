@@ -8,7 +8,7 @@ import { isKernelPlacement, isKernelWaitMs } from '../../domain/jupyter/kernels.
 import type { NameTable } from '../../domain/containers/naming.ts';
 import { isSize, type StoredCommands } from '../../domain/changes/operator-commands.ts';
 import { rolloutPhases, type Rollout } from '../../domain/changes/rollout.ts';
-import type { ChosenSurvivor } from '../../domain/etcd/recovery-plan.ts';
+import type { ChosenSurvivor } from '../../domain/etcd/recovery-survey.ts';
 import type { LaunchIntent } from '../../ports/cluster-store.ts';
 import { isRecord } from '../../util/json.ts';
 

@@ -32,7 +32,15 @@ const orderFields: Readonly<Record<OperatorCommand['type'], Readonly<Record<stri
   'member.replace': { taskId: s.string(), why: s.string('The reason, for the history') },
   'etcd.snapshot': {},
   'etcd.restore': { file: s.string() },
-  'etcd.recover': { taskId: s.nullable(s.string('The member to force a new cluster from; null for the most up-to-date survivor')) },
+  'etcd.recover': {
+    taskId: s.nullable(s.string('The member to force a new cluster from; null for the most up-to-date survivor')),
+    shown: s.optional(
+      s.described(
+        s.object({ survivor: s.nullable(s.string()), possiblyAhead: s.array(s.string()) }),
+        "From the status's quorumLoss. The recovery fails if it would use another survivor, or give up further members",
+      ),
+    ),
+  },
 };
 
 export const sendOrder = route({

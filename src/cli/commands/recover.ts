@@ -1,6 +1,7 @@
 import { RegentError, UsageError } from '../../domain/errors.ts';
 import { describeAge } from '../../domain/events/snapshot.ts';
 import { findContainer, nameOfTask } from '../../domain/containers/find-container.ts';
+import type { Confirmation } from '../../domain/etcd/recovery-plan.ts';
 import { findSnapshot, type Snapshot } from '../../domain/etcd/snapshots.ts';
 import type { ClusterStatus } from '../../domain/monitoring/status.ts';
 import type { Options } from '../../config/options.ts';
@@ -24,22 +25,25 @@ export async function recover(options: RecoverOptions, output: Output): Promise<
   if (!isLost && snapshot === null) throw nothingToRecover(status);
   const survivor = isLost && from !== undefined ? findContainer(from, status.containers) : null;
   const advice = snapshot === null ? adviseAhead(status, survivor?.taskId) : wanted === 'newest' ? adviseFormer(status.snapshots) : [];
+  const plan = isLost ? describeRecovery(status, survivor?.taskId) : [];
 
   if (options.yes !== true) {
     if (status.containers.some(({ taskId, etcdMember }) => taskId === survivor?.taskId && etcdMember === 'learner'))
       throw new UsageError(`--from: ${from} is a learner, and only a voter can be the survivor`, { next: 'Omit --from to see the plan.' });
+    const fullDisk = survivor === null || survivor.taskId === status.quorumLoss?.survivor ? status.quorumLoss?.fullDisk : undefined;
     const restoring =
       snapshot === null
         ? []
         : [`This replaces all etcd keys with those of the ${describeSnapshot(snapshot)}. The current keys are saved first.`];
-    throw new UsageError([...(isLost ? describeRecovery(status, survivor?.taskId) : []), ...restoring, ...advice].join('\n'), {
-      next: 'To proceed, add --yes.',
+    throw new UsageError([...plan, ...restoring, ...advice].join('\n'), {
+      next: fullDisk === undefined ? 'To proceed, add --yes.' : `First free up space: ${fullDisk}.`,
     });
   }
 
-  if (isLost && !output.quiet) output.err('  surveying the members, forcing a new etcd cluster, then adding members …\n');
+  if (isLost && !output.quiet)
+    output.err(`${plan.join('\n')}\n  surveying the members, forcing a new etcd cluster, then adding members …\n`);
   const did = [
-    ...(isLost ? await forceNewCluster(api, survivor?.taskId ?? null, countdown) : []),
+    ...(isLost ? await forceNewCluster(api, confirmationOf(status, survivor?.taskId), countdown) : []),
     ...(snapshot === null ? [] : await restoreSnapshot(api, snapshot.file, countdown)),
   ].map(({ sentence }) => sentence);
   const { whole } = await api.status();
@@ -47,6 +51,12 @@ export async function recover(options: RecoverOptions, output: Output): Promise<
   if (output.json) output.out(`${JSON.stringify({ name, did, whole, ...(advice.length > 0 && { advice }) })}\n`);
   else output.out(`${lines.join('\n')}\n${whole ? '' : 'The cluster is not healthy yet; see `./regent status`.\n'}`);
   return 0;
+}
+
+/** Confirms the printed plan only, because the daemon surveys the members again. */
+function confirmationOf({ quorumLoss }: ClusterStatus, named: string | undefined): Confirmation {
+  if (named !== undefined || quorumLoss === undefined) return { taskId: named ?? null };
+  return { taskId: null, shown: { survivor: quorumLoss.survivor, possiblyAhead: quorumLoss.possiblyAhead ?? [] } };
 }
 
 /** Adds the hostname that each container had before the recovery, under which the operator knows it. */

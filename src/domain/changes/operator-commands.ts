@@ -1,3 +1,4 @@
+import type { Confirmation } from '../etcd/recovery-plan.ts';
 import { isKernelWaitMs, type KernelPlacement, type PlannedCause } from '../jupyter/kernels.ts';
 
 /** The command that a timeout belongs to. Each agent's drain has its own, so that it ends no work on another agent. */
@@ -34,7 +35,7 @@ export type OperatorCommand =
   | { readonly type: 'agent.undrain'; readonly hostname: string }
   | { readonly type: 'cluster.scale'; readonly size: number; readonly kernelWaitMs?: number }
   /** Forces a new etcd cluster after a quorum loss, from this container or, with `null`, from the most up-to-date survivor. */
-  | { readonly type: 'etcd.recover'; readonly taskId: string | null }
+  | ({ readonly type: 'etcd.recover' } & Confirmation)
   /** Rebalances now: moves containers that share an agent to less loaded ones. */
   | { readonly type: 'containers.spread'; readonly kernelWaitMs?: number }
   /** Evicts a container at once, without waiting for its kernels. */
@@ -47,13 +48,13 @@ export type SnapshotCommand = { readonly type: 'etcd.snapshot' } | { readonly ty
 /** Parses a command from JSON; returns `null` if it is invalid. */
 export function parseOperatorCommand(text: string): OperatorCommand | null {
   try {
-    const { type, hostname, taskId, file, size, kernelWaitMs, why } = (JSON.parse(text) ?? {}) as Readonly<Record<string, unknown>>;
+    const { type, hostname, taskId, file, size, kernelWaitMs, why, shown } = (JSON.parse(text) ?? {}) as Readonly<Record<string, unknown>>;
     if (kernelWaitMs !== undefined && !isKernelWaitMs(kernelWaitMs)) return null;
     const wait = kernelWaitMs === undefined ? {} : { kernelWaitMs };
     if (type === 'cluster.pause' || type === 'cluster.resume' || type === 'etcd.snapshot') return { type };
     if (type === 'containers.spread') return { type, ...wait };
     if (type === 'cluster.scale') return isSize(size) ? { type, size, ...wait } : null;
-    if (type === 'etcd.recover') return taskId === null || typeof taskId === 'string' ? { type, taskId } : null;
+    if (type === 'etcd.recover') return parseRecovery(taskId, shown);
     if (type === 'member.replace') return typeof taskId === 'string' && typeof why === 'string' ? { type, taskId, why } : null;
     if (type === 'etcd.restore') return typeof file === 'string' ? { type, file } : null;
     if ((type !== 'agent.drain' && type !== 'agent.undrain') || typeof hostname !== 'string' || hostname === '') return null;
@@ -61,6 +62,16 @@ export function parseOperatorCommand(text: string): OperatorCommand | null {
   } catch {
     return null;
   }
+}
+
+const isTaskId = (value: unknown): value is string => typeof value === 'string';
+
+function parseRecovery(taskId: unknown, shown: unknown): OperatorCommand | null {
+  if (taskId !== null && !isTaskId(taskId)) return null;
+  if (shown === undefined) return { type: 'etcd.recover', taskId };
+  const { survivor, possiblyAhead } = (shown ?? {}) as Readonly<Record<string, unknown>>;
+  const isPlan = (survivor === null || isTaskId(survivor)) && Array.isArray(possiblyAhead) && possiblyAhead.every(isTaskId);
+  return isPlan ? { type: 'etcd.recover', taskId, shown: { survivor, possiblyAhead } } : null;
 }
 
 export const defaultCommands: StoredCommands = { isPaused: false, drained: [], size: null };

@@ -177,7 +177,8 @@ export function nextMembershipStep(
   const joiner = wanted.find((container) => !listed.some((member) => containerOf(member) === container));
   if (joiner === undefined) return { kind: 'none' };
   // This container's member was removed from etcd. A removed member cannot rejoin with its data, so the container is replaced.
-  if (joiner.started) return { kind: 'replace', taskId: joiner.taskId, why: 'another program removed its member from etcd' };
+  if (joiner.started)
+    return { kind: 'replace', taskId: joiner.taskId, why: 'etcd no longer lists its member, as after a recovery or a manual removal' };
   if (quorumLost !== null) return quorumLost;
   // A voter is unresponsive although its container is alive. After an addition, one more failure could cost the quorum.
   if (healthyVoters.length < voters.length && healthyVoters.length < quorum(voters.length + 1)) {

@@ -1,9 +1,10 @@
 /** What an operator must do after a quorum loss. `status` prints this advice, and the simulated operator follows it. */
 import type { MemberStatus } from './leadership.ts';
-import { planRecovery, type RecoveryPlan, type RecoverySurvey, type Situation } from './recovery-plan.ts';
+import { planRecovery, type RecoveryPlan } from './recovery-plan.ts';
+import type { RecoverySurvey, Situation } from './recovery-survey.ts';
 
 /** The part of the recovery plan that the status shows. A daemon of an earlier release reports no `possiblyAhead`. */
-export interface QuorumLoss extends Pick<RecoveryPlan, 'survivor' | 'revision' | 'hostsToKeepOff'> {
+export interface QuorumLoss extends Pick<RecoveryPlan, 'survivor' | 'revision' | 'fullDisk' | 'hostsToKeepOff'> {
   readonly possiblyAhead?: readonly string[];
   /** Set until the members have been surveyed. A member that serves no client is not known before that. */
   readonly isProvisional?: boolean;
@@ -29,6 +30,8 @@ export function quorumLossOf(situation: Situation, survey: RecoverySurvey | null
 export function adviceFor(loss: QuorumLoss | undefined, nameOf = (taskId: string): string => taskId): Advice {
   if (loss?.isProvisional === true)
     return { markGone: [], message: 'etcd has lost its quorum. Regent is polling the members; `./regent recover` shows what is left.' };
+  if (loss?.fullDisk !== undefined)
+    return { markGone: [], message: `etcd has lost its quorum and cannot be recovered yet: ${loss.fullDisk}. Free up space there.` };
   const { survivor, hostsToKeepOff: hosts = [], possiblyAhead = [] } = loss ?? {};
   const markGone = survivor === null ? hosts : [];
   const steps = [

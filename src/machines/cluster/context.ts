@@ -21,7 +21,7 @@ import { defaultCommands, sizes, type OperatorCommand, type StoredCommands } fro
 import type { InverseOffer, Need, PlacementOffer } from '../../domain/mesos/placement.ts';
 import { generationOf } from '../../domain/mesos/task-id.ts';
 import type { OnQuorumLoss } from '../../domain/etcd/quorum-recovery.ts';
-import type { RecoverySurvey, Situation } from '../../domain/etcd/recovery-plan.ts';
+import type { RecoverySurvey, Situation } from '../../domain/etcd/recovery-survey.ts';
 import type { ContainerSpec } from '../../domain/containers/container-spec.ts';
 import { launchSpec, type Rollout, type RolloutView } from '../../domain/changes/rollout.ts';
 import type { Snapshot } from '../../domain/etcd/snapshots.ts';

@@ -41,7 +41,7 @@ const recovery = {
   input: ({ context, event }: { context: ClusterContext; event: ClusterEvent }): RecoveryInput => ({
     situation: situationOf(context),
     endpoints: etcdEndpoints(context.reports),
-    confirmation: event.type === 'etcd.recover' ? { taskId: event.taskId } : null,
+    confirmation: event.type === 'etcd.recover' ? event : null,
   }),
   onError: exitOnFailure('recovery', '#cluster.deposed'),
 } as const;

@@ -14,7 +14,8 @@ import {
   type SparedMember,
   type WantedMember,
 } from '../../domain/etcd/membership.ts';
-import { isEmpty, killsPerSurvey, type RecoverySurvey } from '../../domain/etcd/recovery-plan.ts';
+import { killsPerSurvey } from '../../domain/etcd/recovery-plan.ts';
+import { roleOf, type RecoverySurvey } from '../../domain/etcd/recovery-survey.ts';
 import { delaysOf } from '../shared/delays.ts';
 import { limits } from '../shared/limits.ts';
 import { required, withEvent, type EventOf } from '../shared/params.ts';
@@ -130,7 +131,9 @@ export const membershipMachine = setup({
     hasSurvivors: ({ context }) => remaining(context, context.endpoints).length > 0,
     /** Members that have died during the survey do not count. */
     areSurvivorsEmpty: ({ context }, { output }: { output: RecoverySurvey }) =>
-      remaining(context, context.endpoints).every(({ taskId }) => output.sightings.some((seen) => seen.taskId === taskId && isEmpty(seen))),
+      remaining(context, context.endpoints).every(({ taskId }) =>
+        output.sightings.some((seen) => seen.taskId === taskId && roleOf(seen) === 'empty'),
+      ),
     isComplete: ({ context }) => context.step.kind === 'none' && context.wanted.length === context.size,
     isPartial: ({ context }) => context.step.kind === 'none',
     isRemoving: ({ context }) => context.step.kind === 'remove',

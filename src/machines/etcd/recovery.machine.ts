@@ -6,13 +6,11 @@ import { assign, enqueueActions, sendParent, setup } from 'xstate';
 import {
   majorityResponds,
   planRecovery,
-  type ChosenSurvivor,
   type Confirmation,
   type RecoveryPlan,
   type RecoveryStep,
-  type RecoverySurvey,
-  type Situation,
 } from '../../domain/etcd/recovery-plan.ts';
+import type { ChosenSurvivor, RecoverySurvey, Situation } from '../../domain/etcd/recovery-survey.ts';
 import { createEvent } from '../../domain/events/catalog.ts';
 import type { ReachableNode } from '../../domain/mesos/observations.ts';
 import { delaysOf } from '../shared/delays.ts';
@@ -45,6 +43,8 @@ function forceOf(context: RecoveryContext): Extract<RecoveryStep, { kind: 'force
 }
 
 const survivorOf = (context: RecoveryContext): ChosenSurvivor => forceOf(context).survivor;
+
+const confirmedIn = ({ taskId, shown }: Confirmation): string | null => taskId ?? shown?.survivor ?? null;
 
 const onError = {
   target: 'failed',
@@ -79,7 +79,8 @@ export const recoveryMachine = setup({
     ),
   },
   guards: {
-    isOtherSurvivor: ({ context }, taskId: string | null) => taskId !== context.confirmation?.taskId,
+    isOtherSurvivor: ({ context: { confirmation } }, other: Confirmation) =>
+      confirmation === null || confirmedIn(other) !== confirmedIn(confirmation),
     mayForce: ({ context }) => planOf(context).step.kind === 'force',
     mayDiscard: ({ context }) => planOf(context).step.kind === 'discard',
   },
@@ -112,7 +113,7 @@ export const recoveryMachine = setup({
         'quorum.regained': 'unnecessary',
         // Either command may be the mistake, and either survivor may have the only copy of a write.
         'etcd.recover': {
-          guard: { type: 'isOtherSurvivor', params: ({ event }) => event.taskId },
+          guard: { type: 'isOtherSurvivor', params: ({ event }) => event },
           target: 'failed',
           actions: { type: 'reportFailure', params: 'two commands disagree on the survivor; repeat the one that you want' },
         },

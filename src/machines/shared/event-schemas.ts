@@ -53,7 +53,7 @@ type Fields = {
     >
   ]: {
     readonly [
-      Field in Exclude<keyof Event, 'type' | 'cause' | 'spec' | 'kernelWaitMs' | 'isUrgent' | 'isOverdue' | 'forMs' | 'isRefused'>
+      Field in Exclude<keyof Event, 'type' | 'cause' | 'spec' | 'kernelWaitMs' | 'isUrgent' | 'isOverdue' | 'forMs' | 'isRefused' | 'shown'>
     ]: object;
   };
 };

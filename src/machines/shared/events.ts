@@ -1,3 +1,4 @@
+import type { Confirmation } from '../../domain/etcd/recovery-plan.ts';
 import type { ContainerReport } from '../../domain/containers/container-reports.ts';
 import type { FolderVerdicts, ShareClient } from '../../domain/containers/share-marker.ts';
 import type { RemovalCause } from '../../domain/events/container.ts';
@@ -159,7 +160,7 @@ export type ClusterToMarker = { type: 'clients.changed'; clients: readonly Share
 /** Snapshots → cluster. */
 export type SnapshotsToCluster = { type: 'snapshots.kept'; kept: readonly Snapshot[] } | Decided;
 /** Cluster → recovery. */
-export type ClusterToRecovery = { type: 'quorum.regained' } | { type: 'etcd.recover'; taskId: string | null };
+export type ClusterToRecovery = { type: 'quorum.regained' } | ({ type: 'etcd.recover' } & Confirmation);
 /** Cluster → snapshots. */
 export type ClusterToSnapshots =
   | { type: 'nodes.changed'; nodes: readonly ReachableNode[] }

@@ -2,7 +2,7 @@
 import { quorum } from '../../domain/etcd/membership.ts';
 import type { Random } from '../random.ts';
 import type { SimWorld } from '../world.ts';
-import { choose, later, type Fault } from './fault.ts';
+import { choose, forAWhile, later, type Fault } from './fault.ts';
 
 /** Kills all of this cluster's containers at the same instant, and returns their number. */
 function killEveryContainer(world: SimWorld, why: string): number {
@@ -10,15 +10,21 @@ function killEveryContainer(world: SimWorld, why: string): number {
   return length;
 }
 
-function killMajority(world: SimWorld, random: Random): string | null {
+function killMajority(world: SimWorld, random: Random, spared?: string): string | null {
   const voters = world.containers.livingOf(world.name).filter(({ taskId }) => world.etcd.runs(taskId));
   if (voters.length < 3) return null;
   const victims = voters
+    .filter(({ taskId }) => taskId !== spared)
     .map(({ taskId }) => ({ taskId, draw: random.int(0, 1_000_000) }))
     .toSorted((a, b) => a.draw - b.draw)
     .slice(0, quorum(voters.length));
   for (const { taskId } of victims) world.kill(taskId);
   return `SIGKILL to ${victims.map(({ taskId }) => taskId).join(', ')}: no quorum is left`;
+}
+
+function followersOf(world: SimWorld): readonly string[] {
+  const voters = world.etcd.voters(world.name) ?? [];
+  return voters.filter((taskId) => taskId !== world.leader && world.etcd.runs(taskId));
 }
 
 export const extinctionFaults = [
@@ -33,7 +39,7 @@ export const extinctionFaults = [
   {
     name: 'kill-majority',
     help: 'most containers die at once, so etcd loses its quorum',
-    strike: killMajority,
+    strike: (world, random) => killMajority(world, random),
   },
   {
     name: 'kill-etcd',
@@ -62,6 +68,42 @@ export const extinctionFaults = [
       const firstMs = random.pick([0, random.int(1, 10_000)]);
       for (let time = 0; time < times; time += 1) later(world, crash, firstMs + time * 100);
       return did;
+    },
+  },
+  {
+    name: 'lag-member',
+    help: "a follower's etcd temporarily falls behind the others",
+    hasTarget: true,
+    strike(world, random, target) {
+      const taskId = choose(random, followersOf(world), target?.taskId);
+      if (taskId === null) return null;
+      const { lagging } = world.etcd;
+      const forMs = forAWhile(
+        world,
+        random,
+        [5_000, 40_000],
+        () => lagging.add(taskId),
+        () => lagging.delete(taskId),
+      );
+      return { did: `for ${forMs} ms ${taskId} receives only the entries that the quorum needs it for`, forMs };
+    },
+  },
+  {
+    name: 'restart-lagging-survivors',
+    help: "a follower lags, then most containers die, and every survivor's etcd restarts",
+    strike(world, random) {
+      const taskId = choose(random, followersOf(world), undefined);
+      if (taskId === null) return null;
+      world.etcd.lagging.add(taskId);
+      const fail = (): void => {
+        world.etcd.lagging.delete(taskId);
+        const did = killMajority(world, random, taskId);
+        if (did === null) return world.etcd.reconsider();
+        world.log('fault', `${did}, and etcd restarts in the others`);
+        for (const survivor of world.containers.livingOf(world.name)) world.etcd.restart(survivor.taskId);
+      };
+      later(world, fail, random.int(2_000, 8_000));
+      return `${taskId} begins to lag`;
     },
   },
   {

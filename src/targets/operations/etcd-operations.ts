@@ -5,6 +5,7 @@ import { eventsSince } from '../../domain/events/event-log.ts';
 import { RegentError } from '../../domain/errors.ts';
 import type { EventCode } from '../../domain/events/catalog.ts';
 import type { OperatorCommand } from '../../domain/changes/operator-commands.ts';
+import type { Confirmation } from '../../domain/etcd/recovery-plan.ts';
 import type { Snapshot } from '../../domain/etcd/snapshots.ts';
 import type { ClusterStatus, EventLogEntry } from '../../domain/monitoring/status.ts';
 import type { Countdown } from './deadline.ts';
@@ -43,14 +44,21 @@ export async function saveKeys(api: ApiClient, { state, leader, containers }: Cl
 }
 
 /** Forces a new etcd cluster. Resolves to the events that report the result, once all members have joined again. */
-export async function forceNewCluster(api: ApiClient, taskId: string | null, countdown: Countdown): Promise<readonly EventLogEntry[]> {
+export async function forceNewCluster(api: ApiClient, confirmation: Confirmation, countdown: Countdown): Promise<readonly EventLogEntry[]> {
   // The joins of a large cluster push the results out of the daemon's event log.
   const results = new Map<string, EventLogEntry>();
-  const events = await perform(api, { type: 'etcd.recover', taskId }, ['quorum.recovery_failed'], countdown, ({ state }, since) => {
-    for (const event of since) if (recoveryResults.includes(event.code)) results.set(event.sentence, event);
-    return state.includes('membership.whole');
-  });
+  const events = await perform(
+    api,
+    { type: 'etcd.recover', ...confirmation },
+    ['quorum.recovery_failed'],
+    countdown,
+    ({ state }, since) => {
+      for (const event of since) if (recoveryResults.includes(event.code)) results.set(event.sentence, event);
+      return state.includes('membership.whole');
+    },
+  );
   if (events === null) throw unknownOutcome();
+  const taskId = confirmation.taskId ?? confirmation.shown?.survivor ?? null;
   const first = results.values().find((event) => event.code === 'quorum.recovered' || event.code === 'quorum.forced');
   if (taskId !== null && first !== undefined && first.fields.taskId !== taskId)
     throw new RegentError('REGENT_NOT_DONE', `another recovery took precedence, so ${taskId} was not used: ${first.sentence}`, {

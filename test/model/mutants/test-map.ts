@@ -45,6 +45,7 @@ const mapped: Readonly<Record<string, readonly string[]>> = {
   'actors/failover': ['model/sim/latency'],
   'actors/etcd-recovery': ['unit/actors/etcd', 'model/sim/recovery', 'model/sim/quorum-loss'],
   'domain/etcd/recovery-plan': ['model/statecharts/recovery', 'model/sim/recovery', 'model/sim/quorum-loss'],
+  'domain/etcd/recovery-survey': ['model/statecharts/recovery', 'model/sim/recovery', 'model/sim/quorum-loss'],
   'machines/cluster/context': [
     'unit/machines/container-inputs',
     'model/sim/recovery',

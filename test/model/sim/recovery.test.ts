@@ -59,20 +59,28 @@ for (const [what, fail] of [
     await assertKept(world, survivor);
   });
 
-test('a restarted voter counts as possibly ahead, and is named before it is given up', async () => {
-  const world = await usedWorld({ size: 5 });
-  const [lagging, restarted, ...others] = tasksOf(world).toSorted((a, b) => Number(a === world.leader) - Number(b === world.leader));
-  world.containers.freeze(lagging, true);
-  world.etcd.step(world.leader, 'late', () => 'lost');
-  await world.run(500);
-  for (const taskId of others) world.kill(taskId);
-  world.containers.killEtcd(restarted);
-  world.containers.freeze(lagging, false);
-  await world.run(30_000);
-  assert.partialDeepStrictEqual(readQuorumLoss(world), { survivor: lagging, possiblyAhead: [restarted] });
-  world.recover();
-  await assertKept(world, lagging);
-});
+for (const order of ['first', 'last'])
+  for (const restarts of ['the other', 'both'])
+    test(`if the ${order} of two survivors lags and ${restarts} restarted, the one with the later log is recovered`, async () => {
+      const world = await usedWorld({ size: 5 });
+      const pair = tasksOf(world)
+        .filter((taskId) => taskId !== world.leader)
+        .slice(0, 2);
+      const [lagging, later] = order === 'first' ? pair : pair.toReversed();
+      world.etcd.lagging.add(lagging);
+      world.etcd.step(world.leader, 'late', () => 'kept');
+      await world.run(500);
+      for (const taskId of tasksOf(world)) if (!pair.includes(taskId)) world.kill(taskId);
+      for (const taskId of restarts === 'both' ? pair : [later]) world.etcd.restart(taskId);
+      await world.run(30_000);
+      assert.partialDeepStrictEqual(readQuorumLoss(world), { survivor: later });
+      assert.deepEqual(readQuorumLoss(world).possiblyAhead, []);
+      world.recover();
+      await reach(world, () => world.isHealthy());
+      assert.equal(world.truth().keys.get('late'), 'kept');
+      assert.doesNotMatch(logOf(world), /another program/);
+      await assertKept(world, later);
+    });
 
 for (const onQuorumLoss of ['accept-loss', 'auto', 'ask'])
   test(`with "${onQuorumLoss}", a daemon that takes over during a recovery continues it, and forces no second cluster`, async () => {

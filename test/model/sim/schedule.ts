@@ -55,6 +55,8 @@ const maxBurstFaults = 30;
 const quorumFaults = [
   'kill-majority',
   'crash-survivor',
+  'lag-member',
+  'restart-lagging-survivors',
   'interrupt-recovery',
   'power-cut-hosts',
   'power-cut-survivor',

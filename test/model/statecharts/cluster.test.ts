@@ -143,7 +143,7 @@ const events: readonly AnyEventObject[] = [
   { type: 'membership.bootstrap', taskIds: [a, b, 'c-s9-g1-i1'], initialCluster: 'all of them' },
   { type: 'membership.formationFailed', taskIds: [a, b] },
   { type: 'member.start', taskId: a, initialCluster: 'all of them' },
-  { type: 'member.replace', taskId: b, why: 'another program removed its member from etcd' },
+  { type: 'member.replace', taskId: b, why: 'etcd no longer lists its member, as after a recovery or a manual removal' },
   { type: 'service.exposed', taskId: a, epoch: 5 },
   { type: 'service.withdrawn', epoch: 6 },
   { type: 'service.silent', taskId: a },

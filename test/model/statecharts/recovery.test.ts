@@ -2,7 +2,8 @@
 import assert from 'node:assert/strict';
 import type { Step } from '#model-tests';
 import { quorumLossPolicies } from '../../../src/domain/etcd/quorum-recovery.ts';
-import { planRecovery, type RecoverySurvey, type Sighting } from '../../../src/domain/etcd/recovery-plan.ts';
+import { planRecovery } from '../../../src/domain/etcd/recovery-plan.ts';
+import type { RecoverySurvey, Sighting } from '../../../src/domain/etcd/recovery-survey.ts';
 import { recoveryMachine, type RecoveryInput, type RecoveryOutput } from '../../../src/machines/etcd/recovery.machine.ts';
 import { describeStatechart, fieldsOf } from './statechart.ts';
 

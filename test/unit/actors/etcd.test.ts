@@ -189,7 +189,7 @@ test('a survey waits for a briefly unresponsive member, which may be the most up
 test('a survey ignores the member list of a process that is still replaying its log', async () => {
   const views = [null, { hasJoined: false, members: [] }];
   const { port: etcd } = recordingPort<EtcdCluster>({ statuses: () => Promise.resolve([]), peerView: () => Promise.resolve(views.pop()) });
-  const shell = { probeEtcd: () => Promise.resolve('present') };
+  const shell = { probeEtcd: () => Promise.resolve('present'), readEtcdDisk: () => Promise.resolve({ missingMib: 0 }) };
   const { surveyMembers } = defineRecoveryActors({ etcd, shell, store: { readSurvivor: () => Promise.resolve(null) } });
   const { sightings } = await ask(surveyMembers, { endpoints, needsUsage: false });
   assert.deepEqual([sightings[0].view, sightings[0].local], [undefined, 'present']);

@@ -5,6 +5,7 @@ import { mkdtempDisposableSync, readFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { json } from 'node:stream/consumers';
 import { test } from 'node:test';
 import { recover } from '../../../src/cli/commands/recover.ts';
 import { UsageError } from '../../../src/domain/errors.ts';
@@ -111,6 +112,22 @@ async function recoverFromSecond(result: RegentEvent): Promise<string> {
   await recover({ socket, from: 'ops-2', yes: true }, { quiet: true, out: (part) => (text += part) } as Output);
   return text;
 }
+
+test('--yes prints its plan, and confirms only that one', async () => {
+  using folder = mkdtempDisposableSync(join(tmpdir(), 'regent-recover-'));
+  const socket = join(folder.path, 'socket');
+  const orders: unknown[] = [];
+  await using server = createServer(async (request, response) => {
+    if (request.method === 'POST') orders.push(await json(request));
+    const status = { ...lostStatus, ...(orders.length === 0 ? { quorumLoss: withSurvivor } : { state: 'serving.membership.whole' }) };
+    response.end(JSON.stringify(request.method === 'GET' ? status : { isTaken: true }));
+  });
+  await once(server.listen(socket), 'listening');
+  let text = '';
+  await recover({ socket, yes: true }, { err: (part) => (text += part), out: () => undefined } as Output);
+  assert.ok(text.startsWith(await dryRun(withSurvivor)));
+  assert.deepEqual(orders, [{ type: 'etcd.recover', taskId: null, shown: { survivor: 'task-1', possiblyAhead: [] } }]);
+});
 
 test('--from fails if another command or the policy has recovered etcd from a different survivor', async () => {
   for (const code of ['quorum.recovered', 'quorum.forced'] as const) {

@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { adviceFor, quorumLossOf } from '../../../../src/domain/etcd/quorum-advice.ts';
-import { planRecovery, type Sighting } from '../../../../src/domain/etcd/recovery-plan.ts';
+import { planRecovery } from '../../../../src/domain/etcd/recovery-plan.ts';
+import type { Sighting } from '../../../../src/domain/etcd/recovery-survey.ts';
 
 const voters = (names: string) => names.split('').map((name) => ({ id: name, name, peerUrls: [], isLearner: false }));
 const view = { hasJoined: true, members: voters('abcde'), clusterId: 'old' };
@@ -249,4 +250,62 @@ test('a stored survivor that was never touched does not outrank a later voter wi
   assert.equal(kindWith(responding('b', 6)), 'confirm');
   assert.deepEqual([kindWith(responding('b', 5)), kindWith(learner('b')), kindWith(restarted('b'))], ['force', 'force', 'force']);
   assert.equal(kindWith(responding('b', 6), { confirmation: { taskId: 'b' } }), 'force');
+});
+
+const withLog = (seen: Sighting, term: number, index: number, members = 'abcde'): Sighting => ({
+  local: 'present',
+  ...seen,
+  log: { memberId: seen.taskId, clusterId: 'old', term, index, voters: members.split('') },
+});
+
+test('the later log on disk decides, whether its etcd responds, has restarted or is down', () => {
+  const states = [(taskId: string) => responding(taskId, 7), restarted, (taskId: string) => ({ taskId })];
+  for (const lagging of states)
+    for (const later of states)
+      for (const order of ['ab', 'ba']) {
+        // A later term outranks a longer log.
+        for (const [term, index] of [
+          [2, 9],
+          [3, 7],
+        ]) {
+          const sightings = [withLog(lagging('a'), 2, 8), withLog(later('b'), term, index)];
+          const { survivor, possiblyAhead, step } = plan(order, sightings, { listed: view.members });
+          assert.deepEqual([survivor, possiblyAhead, step.kind], ['b', [], 'force']);
+        }
+      }
+});
+
+test('a stopped member that is a learner by its own log is no survivor, but is named if it is ahead', () => {
+  const { survivor, possiblyAhead } = plan('ab', [withLog({ taskId: 'a' }, 2, 9, 'bcd'), withLog(responding('b', 8), 2, 8)]);
+  assert.deepEqual([survivor, possiblyAhead], ['b', ['a']]);
+});
+
+test('a confirmation covers only the plan that was shown', () => {
+  const sightings = [withLog(restarted('a'), 2, 8), withLog(restarted('b'), 2, 9)];
+  const kindAfter = (mayLive: string, survivor: string | null, possiblyAhead: string[]): string =>
+    kindOf(mayLive, sightings, { confirmation: { taskId: null, shown: { survivor, possiblyAhead } } });
+  assert.deepEqual([kindAfter('ab', 'b', []), kindAfter('ab', 'b', ['a']), kindAfter('abc', 'b', ['c'])], ['force', 'force', 'force']);
+  assert.deepEqual(
+    [kindAfter('ab', 'a', ['b']), kindAfter('ab', null, ['a', 'b']), kindAfter('abc', 'b', [])],
+    ['refuse', 'refuse', 'refuse'],
+  );
+});
+
+test('a survivor on a full disk is not touched, and the refusal and the advice name that disk', () => {
+  const sightings = [{ ...responding('a', 7), local: 'present', missingMib: 90 }];
+  for (const given of [null, confirmation])
+    assert.deepEqual(plan('a', sightings, { confirmation: given }).step, {
+      kind: 'refuse',
+      why: 'the disk of host-a is full, and a recovery needs 90 MiB more',
+    });
+  const { message } = adviceFor(quorumLossOf(situationOf('a'), { hasQuorum: false, sightings, chosen: null }, []));
+  assert.match(message, /disk of host-a is full.*Free up space/);
+  assert.doesNotMatch(message, /regent recover/);
+});
+
+test('a stored survivor that never joined, and is being evicted, does not get a voter discarded', () => {
+  const situation = situationOf('ab');
+  situation.members[0].isEvicting = true;
+  const survey = { hasQuorum: false, sightings: [unjoined('a', 'abc'), restarted('b')], chosen: { taskId: 'a', clusterId: 'old' } };
+  assert.partialDeepStrictEqual(planRecovery(situation, survey, confirmation), { survivor: 'b', step: { kind: 'force' } });
 });

@@ -20,6 +20,7 @@ from pathlib import Path
 import regent_snapshot
 
 from .client import Json, private_etcd, retry
+from .wal import Log
 
 MEMBER = Path("/var/lib/etcd/member")
 SCRATCH = Path("/var/lib/etcd-seed")
@@ -85,11 +86,16 @@ def from_snapshot(key: bytes, now_ms: int) -> Json:
     return {"snapshot": None, "skipped": skipped}
 
 
+def replay(data_dir: Path) -> str:
+    """Applies a stopped member's whole log to its database, and returns the revision. etcd verifies the log's checksums."""
+    Log(data_dir / "member").commit_all()
+    with private_etcd(data_dir, "--force-new-cluster") as client:
+        return client.call("maintenance/status")["header"]["revision"]
+
+
 def from_survivor() -> None:
     if not MEMBER.exists():
-        # Replays the log: the database of a killed member lacks its last committed entries.
-        with private_etcd(SURVIVOR, "--force-new-cluster") as client:
-            revision = client.call("maintenance/status")["header"]["revision"]
+        revision = replay(SURVIVOR)
         SURVIVOR_REVISION.write_text(revision)
         alone = f"{os.environ['ETCD_NAME']}={os.environ['ETCD_INITIAL_ADVERTISE_PEER_URLS']}"
         bump = revision_bump(int(revision), time.time_ns() // 1_000_000)
