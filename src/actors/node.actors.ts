@@ -16,7 +16,6 @@ import type { TaskTemplate } from './mesos.actors.ts';
 export interface EtcdTuning {
   readonly heartbeatMs: number;
   readonly electionMs: number;
-  readonly etcdFsync: 'auto' | 'always';
   readonly etcdQuota?: number | undefined;
 }
 
@@ -47,7 +46,6 @@ export function defineStartEtcdActor(
         clusterToken: `${task.clusterName}-of-${members.join('-')}`,
         heartbeatMs: tuning.heartbeatMs,
         electionMs: tuning.electionMs,
-        fsync: tuning.etcdFsync === 'always',
         limits: etcdLimits(memMillis / 1000, tuning.etcdQuota),
         cpus: Math.ceil(cpusMillis / 1000),
       },

@@ -82,7 +82,7 @@ export function createClusterActor(settings: DaemonSettings, adapters: Adapters,
     },
     {
       task,
-      tuning: { ...electionTimes(settings), etcdFsync: settings.etcdFsync, etcdQuota: settings.etcdQuota },
+      tuning: { ...electionTimes(settings), etcdQuota: settings.etcdQuota },
       onEtcdSeeded: (seed) => {
         const atMs = Date.now();
         hooks.onEtcdRestored({ ...seed, atMs, ageMs: seed.snapshot === null ? 0 : Math.max(0, atMs - Date.parse(seed.snapshot.takenAt)) });

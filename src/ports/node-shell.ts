@@ -33,11 +33,6 @@ export interface EtcdStart {
   readonly clusterToken: string;
   readonly heartbeatMs: number;
   readonly electionMs: number;
-  /**
-   * Whether etcd syncs each write to disk. Without it, a Raft vote can be lost, but only if the host crashes.
-   * docs/internals/design-notes.md explains why that is safe.
-   */
-  readonly fsync: boolean;
   readonly limits: EtcdLimits;
   /** CPUs that etcd may use at once. Default: all of the host's. */
   readonly cpus?: number;

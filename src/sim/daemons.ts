@@ -93,7 +93,7 @@ export class SimDaemons {
         authorizedKey: 'ssh-ed25519 AAAA',
         storagePath: undefined,
       },
-      tuning: { heartbeatMs: 90, electionMs: 540, etcdFsync: 'auto' },
+      tuning: { heartbeatMs: 90, electionMs: 540 },
       jobs: this.#rules.jobs(place),
       pause: (ms) => new Promise((resolve) => clock.setTimeout(() => resolve(null), ms)),
       readLoad: this.#rules.readLoad,

@@ -108,7 +108,6 @@ function etcdEnvironment(node: Node, start: EtcdStart): string {
     ETCD_INITIAL_CLUSTER_TOKEN: start.clusterToken,
     ETCD_HEARTBEAT_INTERVAL: start.heartbeatMs,
     ETCD_ELECTION_TIMEOUT: start.electionMs,
-    ETCD_UNSAFE_NO_FSYNC: String(!start.fsync),
     ETCD_LOG_LEVEL: 'warn',
     ETCD_AUTO_COMPACTION_RETENTION: '1h',
     REGENT_ETCD_QUOTA_BYTES: start.limits.quotaMib * mib,

@@ -20,6 +20,7 @@ export const retiredSettings: readonly RetiredSetting[] = [
     release: '0.9.0',
     reason: "A local cluster's share is now a folder, which needs no cache.",
   },
+  { flag: 'etcd-fsync', release: '0.9.0', reason: 'etcd now always syncs its writes.' },
 ];
 
 /** Without a value, finds only a setting that is removed as a whole. */

@@ -292,7 +292,6 @@ function simulated(): World {
         clusterToken: 'contract',
         heartbeatMs: 50,
         electionMs: 500,
-        fsync: false,
         limits: etcdLimits(512),
       }),
     kill: async (name) => etcd.stop(name),

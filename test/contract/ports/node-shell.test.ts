@@ -137,7 +137,6 @@ function cases(makeWorld: () => Promise<World>): void {
       clusterToken: 'contract',
       heartbeatMs: 50,
       electionMs: 500,
-      fsync: false,
       limits: etcdLimits(512),
     };
     await world.until(shell.startEtcd(node(), start, never));

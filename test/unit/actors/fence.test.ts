@@ -78,7 +78,6 @@ const effects: readonly (readonly [name: string, act: (ports: ReturnType<typeof 
           clusterToken: 'c',
           heartbeatMs: 1,
           electionMs: 1,
-          fsync: false,
           limits: etcdLimits(512),
         },
         signal,

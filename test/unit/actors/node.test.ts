@@ -77,44 +77,38 @@ test('an unreachable container says nothing about the storage, but a failed prob
   await assert.rejects(probe(new RegentError('REGENT_NODE_FAILED', 'Transport endpoint is not connected')), /Transport endpoint/);
 });
 
-for (const [etcdFsync, fsync] of [
-  ['auto', false],
-  ['always', true],
-] as const) {
-  test(`etcd starts with the task id as its name, and with the given membership; fsync ${etcdFsync}`, async () => {
-    const { port, calls } = recordingPort<NodeShell>({ startEtcd: () => Promise.resolve(null) });
-    await ask(
-      defineStartEtcdActor(
-        port,
-        { clusterName: 'token', memMillis: 512_000, cpusMillis: 500 },
-        { heartbeatMs: 50, electionMs: 500, etcdFsync },
-        new EtcdOrigin(),
-      ),
+test('etcd starts with the task id as its name, and with the given membership', async () => {
+  const { port, calls } = recordingPort<NodeShell>({ startEtcd: () => Promise.resolve(null) });
+  await ask(
+    defineStartEtcdActor(
+      port,
+      { clusterName: 'token', memMillis: 512_000, cpusMillis: 500 },
+      { heartbeatMs: 50, electionMs: 500 },
+      new EtcdOrigin(),
+    ),
+    {
+      node: nodes[0],
+      initialCluster: 'a=https://10.0.0.1:2380',
+      initialClusterState: 'new',
+    },
+  );
+  assert.deepEqual(calls, [
+    [
+      'startEtcd',
+      nodes[0],
       {
-        node: nodes[0],
+        name: 'a',
         initialCluster: 'a=https://10.0.0.1:2380',
         initialClusterState: 'new',
+        clusterToken: 'token-of-a',
+        heartbeatMs: 50,
+        electionMs: 500,
+        limits: etcdLimits(512),
+        cpus: 1,
       },
-    );
-    assert.deepEqual(calls, [
-      [
-        'startEtcd',
-        nodes[0],
-        {
-          name: 'a',
-          initialCluster: 'a=https://10.0.0.1:2380',
-          initialClusterState: 'new',
-          clusterToken: 'token-of-a',
-          heartbeatMs: 50,
-          electionMs: 500,
-          fsync,
-          limits: etcdLimits(512),
-          cpus: 1,
-        },
-      ],
-    ]);
-  });
-}
+    ],
+  ]);
+});
 
 test('provisioning passes the expected host key to the shell, and returns the pinned one', async () => {
   const { port, calls } = recordingPort<NodeShell>({ provision: () => Promise.resolve({ hostKeyFingerprint: 'SHA256:1' }) });

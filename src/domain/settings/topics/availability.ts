@@ -21,13 +21,6 @@ export const availabilitySettings = topic('Availability and etcd:', [
     help: 'expected scheduling, disk or network stall on the agents, in milliseconds; `up` measures it',
     commands: ['run'],
   }),
-  setting('etcdFsync', oneOf('auto', 'always'), {
-    placeholder: 'WHEN',
-    help: 'whether etcd syncs its writes to disk; auto does not, because a lost container is never restarted',
-    fallback: 'auto',
-    commands: ['up', 'run'],
-    effect: ['daemon', 'rollout'],
-  }),
   setting('etcdQuota', mebibytes(16, maxEtcdQuotaMib), {
     help: 'size of the keys in etcd above which it refuses puts, in MiB (default: an eighth of mem, at most 256)',
     commands: ['up', 'run'],

@@ -8,8 +8,6 @@ export interface StallWorkerData {
   readonly windowMs: number;
   /** A folder on the disk that the containers write to. */
   readonly folder: string;
-  /** Whether to sync each write. It matches the fsync setting of the containers' etcd. */
-  readonly syncs: boolean;
 }
 
 const windowMs = 500;
@@ -24,10 +22,10 @@ const maxWindows = 600;
  *
  * @returns a function that stops measuring and returns the result in milliseconds, or `undefined` if no window has finished
  */
-export function measureStalls(folder: string, syncs: boolean): () => number | undefined {
+export function measureStalls(folder: string): () => number | undefined {
   const seen = new Int32Array(new SharedArrayBuffer(maxWindows * Int32Array.BYTES_PER_ELEMENT)).fill(-1);
   const worker = new Worker(new URL('stalls.worker.ts', import.meta.url), {
-    workerData: { seen, windowMs, folder: existingParent(folder), syncs } satisfies StallWorkerData,
+    workerData: { seen, windowMs, folder: existingParent(folder) } satisfies StallWorkerData,
   });
   // The measurement is optional: without it, the default election timeout applies.
   worker.on('error', () => undefined);

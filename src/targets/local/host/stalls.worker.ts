@@ -1,11 +1,11 @@
-/** Imitates etcd with short sleeps and small writes, and records the longest delay in each window. */
+/** Imitates etcd with short sleeps and small synced writes, and records the longest delay in each window. */
 import { closeSync, fdatasyncSync, openSync, unlinkSync, writeSync } from 'node:fs';
 import { constants, setPriority } from 'node:os';
 import { join } from 'node:path';
 import { workerData } from 'node:worker_threads';
 import type { StallWorkerData } from './stalls.ts';
 
-const { seen, windowMs, folder, syncs } = workerData as StallWorkerData;
+const { seen, windowMs, folder } = workerData as StallWorkerData;
 // Approximate the CPU priority of the containers' etcd (cpu-priority.ts). On Linux this affects only the calling thread.
 try {
   setPriority(constants.priority.PRIORITY_HIGHEST);
@@ -27,7 +27,7 @@ for (let window = 0; window < seen.length; window += 1) {
   for (let beganMs = performance.now(); beganMs < endMs; beganMs = performance.now()) {
     Atomics.wait(never, 0, 0, sleepMs);
     writeSync(file, entry);
-    if (syncs) fdatasyncSync(file);
+    fdatasyncSync(file);
     longestUs = Math.max(longestUs, Math.round((performance.now() - beganMs - sleepMs) * 1_000));
   }
   seen[window] = longestUs;

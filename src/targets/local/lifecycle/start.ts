@@ -132,8 +132,8 @@ async function choosePorts(plan: StartPlan): Promise<Settings> {
 }
 
 /** Returns a function that ends the measurement and gives its result. Settings that determine the election timeout need none. */
-function beginMeasuringStalls({ name, electionMs, stallMs, etcdFsync }: Settings): () => number | undefined {
-  return electionMs === 'auto' && stallMs === undefined ? measureStalls(clusterPaths(name).state, etcdFsync === 'always') : () => stallMs;
+function beginMeasuringStalls({ name, electionMs, stallMs }: Settings): () => number | undefined {
+  return electionMs === 'auto' && stallMs === undefined ? measureStalls(clusterPaths(name).state) : () => stallMs;
 }
 
 /** Builds the node image if it is missing, and returns everything that `provisionCluster` needs. */

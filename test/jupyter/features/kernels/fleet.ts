@@ -94,7 +94,7 @@ export class Fleet {
   async startEtcd(member: Member): Promise<void> {
     const times = { heartbeatMs: 50, electionMs: 500 };
     const start = { name: member.taskId, initialCluster: initialCluster([member]), clusterToken: 'contract', limits: etcdLimits(512) };
-    await this.#shell.startEtcd(member, { ...start, ...times, initialClusterState: 'new', fsync: false }, never);
+    await this.#shell.startEtcd(member, { ...start, ...times, initialClusterState: 'new' }, never);
   }
 
   /** Declares a container dead or fenced. Notify Jupyter with `sendRoster` or `serve`. */

@@ -11,7 +11,6 @@ const start = {
   clusterToken: 'one',
   heartbeatMs: 50,
   electionMs: 500,
-  fsync: false,
   limits: { quotaMib: 1, heapMib: 1, raftEntries: 1 },
 } as EtcdStart;
 const python = 'python3 -ISEB /usr/lib/regent/python';
@@ -29,16 +28,12 @@ test('the initial members of one cluster share a formation time, and a joining m
   assert.deepEqual(seeds, [{ snapshot: null }, null, { snapshot: null }, null]);
 });
 
-test("etcd's environment follows the settings for fsync, CPUs and quota", async () => {
+test("etcd's environment follows the settings for CPUs and quota, and leaves fsync on", async () => {
   const { pool, inputs } = scriptedPool();
-  for (const change of [{}, { fsync: true, cpus: 2 }])
-    await etcdMemberCommands(pool, 'key').startEtcd(node, { ...start, ...change }, signal);
+  for (const change of [{}, { cpus: 2 }]) await etcdMemberCommands(pool, 'key').startEtcd(node, { ...start, ...change }, signal);
   const settings = inputs.map((input) => input.match(/(NO_FSYNC|GOMAXPROCS|QUOTA_BACKEND_BYTES)=.*/g));
   const quota = `QUOTA_BACKEND_BYTES=${2049 * 1024 ** 2}`;
-  assert.deepEqual(settings, [
-    ['NO_FSYNC=true', quota],
-    ['NO_FSYNC=false', quota, 'GOMAXPROCS=2'],
-  ]);
+  assert.deepEqual(settings, [[quota], [quota, 'GOMAXPROCS=2']]);
 });
 
 test('a usage record that is neither used nor unused is unknown', async () => {

@@ -95,7 +95,7 @@ test('a setting that has a default only where it is used shows that default', ()
 test('no default of 0.6.0 but the retired ones has changed, because its clusters and backups, and all servers, do not store them', () => {
   const released = `keep-outputs=on versions-size=1024 timezone=UTC
     name=regent nodes=3 agents=3 cpus=0.5 notebook=full listen=127.0.0.1:8888 base-url=/ tls=false insecure=false
-    egress=none mesos-roles=* network-policy=write heartbeat-ms=auto election-ms=auto etcd-fsync=auto standby=warm
+    egress=none mesos-roles=* network-policy=write heartbeat-ms=auto election-ms=auto standby=warm
     kernels=leader on-quorum-loss=auto standbys=0 masters=1 log-level=info inspect=127.0.0.1:0
     allow-control=false backup-interval=1d backup-keep=14 https-port=443 api-port=7443 mesh-port=51871
     mesh-network=10.230.0.0/24 mesos-engine=installed calico-engine=installed calico-encapsulation=none

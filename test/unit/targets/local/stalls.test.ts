@@ -7,25 +7,23 @@ import { test } from 'node:test';
 import { Worker } from 'node:worker_threads';
 import { measureStalls, medianStallMs, type StallWorkerData } from '../../../../src/targets/local/host/stalls.ts';
 
-for (const syncs of [false, true]) {
-  test(`stalls are measured ${syncs ? 'with' : 'without'} fsync, and no file is left behind`, async () => {
-    const folder = mkdtempSync(join(tmpdir(), 'regent-stalls-'));
-    try {
-      const seen = new Int32Array(new SharedArrayBuffer(12)).fill(-1);
-      const worker = new Worker(new URL('../../../../src/targets/local/host/stalls.worker.ts', import.meta.url), {
-        workerData: { seen, windowMs: 100, folder, syncs } satisfies StallWorkerData,
-      });
-      assert.deepEqual(await once(worker, 'exit'), [0]);
-      assert.ok(
-        seen.every((longestUs) => longestUs > 0),
-        [...seen].join(),
-      );
-      assert.deepEqual(readdirSync(folder), []);
-    } finally {
-      rmSync(folder, { recursive: true });
-    }
-  });
-}
+test('stalls are measured, and no file is left behind', async () => {
+  const folder = mkdtempSync(join(tmpdir(), 'regent-stalls-'));
+  try {
+    const seen = new Int32Array(new SharedArrayBuffer(12)).fill(-1);
+    const worker = new Worker(new URL('../../../../src/targets/local/host/stalls.worker.ts', import.meta.url), {
+      workerData: { seen, windowMs: 100, folder } satisfies StallWorkerData,
+    });
+    assert.deepEqual(await once(worker, 'exit'), [0]);
+    assert.ok(
+      seen.every((longestUs) => longestUs > 0),
+      [...seen].join(),
+    );
+    assert.deepEqual(readdirSync(folder), []);
+  } finally {
+    rmSync(folder, { recursive: true });
+  }
+});
 
 test('the result is the median stall, not the longest', () => {
   assert.equal(medianStallMs([4_200, 442_000, 8_100, 5_000, 3_000, -1, -1]), 5);
@@ -33,6 +31,6 @@ test('the result is the median stall, not the longest', () => {
 });
 
 test('a measurement that is stopped immediately returns no result', () => {
-  const end = measureStalls('/nowhere/at/all', false);
+  const end = measureStalls('/nowhere/at/all');
   assert.equal(end(), undefined);
 });

@@ -95,7 +95,7 @@ def retry(attempt: Callable[[], Any], timeout_s: float) -> Any:
 def private_etcd(data_dir: Path, *flags: str) -> Generator[Client]:
     """Runs a one-member etcd on `data_dir`, reachable only through a socket beside that folder. Leaves a flushed database."""
     sockets = ["--listen-client-urls=unix://client:0", "--advertise-client-urls=unix://client:0", "--listen-peer-urls=unix://peer:0"]
-    quick = ["--heartbeat-interval=10", "--election-timeout=100", "--unsafe-no-fsync", "--log-level=error"]
+    quick = ["--heartbeat-interval=10", "--election-timeout=100", "--log-level=error"]
     # An orphan would keep the lock on the data folder.
     command = ["setpriv", "--pdeathsig=KILL", "etcd", f"--data-dir={data_dir}", *sockets, *quick, *flags]
     server = subprocess.Popen(command, cwd=data_dir.parent, env={}, stdout=subprocess.DEVNULL)

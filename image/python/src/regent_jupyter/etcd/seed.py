@@ -61,6 +61,8 @@ def install(database: Path, bump: int, members: str, origin: str, *flags: str) -
     subprocess.run(["chown", "-R", "etcd:etcd", restored], check=True, capture_output=True)
     MEMBER.parent.mkdir(exist_ok=True)
     (restored / "member").rename(MEMBER)
+    # The source may be deleted next, so the rename must survive a power cut.
+    subprocess.run(["sync", MEMBER.parent], check=True, capture_output=True)
 
 
 def from_snapshot(key: bytes, now_ms: int) -> Json:
