@@ -201,10 +201,6 @@ heartbeat-ms: auto
 # (auto, or 25 to 50000 ms, such as 500 or 2s)
 election-ms: auto
 
-# whether etcd syncs its writes to disk; auto does not, because a lost container is never restarted
-# (auto or always)
-etcd-fsync: auto
-
 # size of the keys in etcd above which it refuses puts, in MiB (default: an eighth of mem, at most 256)
 # (16 to 4096 MiB, such as 512 or 2G)
 #etcd-quota: MIB

@@ -110,7 +110,7 @@ export function composeCluster(ports: Ports, options: CompositionOptions) {
   const { store, scheduler, etcd, shell } = fencedPorts;
   const members = listedAfterChanges(etcd);
   const polled: Ports['etcd'] = { ...etcd, statuses: (nodes, timeoutMs, isEnough) => etcd.statuses(nodes, stretch(timeoutMs), isEnough) };
-  const recoveryActors = defineRecoveryActors({ etcd: polled, shell, store });
+  const { surveyLogs, saveLog, ...recoveryActors } = defineRecoveryActors({ etcd: polled, shell, store });
   const origin = new EtcdOrigin(onEtcdSeeded);
   const transferLeadership = defineTransferLeadershipActor(etcd, shell);
   const machine = clusterMachine.provide({
@@ -153,6 +153,8 @@ export function composeCluster(ports: Ports, options: CompositionOptions) {
       membership: membershipMachine.provide({
         actors: {
           surveyMembers: recoveryActors.surveyMembers,
+          surveyLogs,
+          saveLog,
           listMembers: defineListMembersActor(members),
           addLearner: defineAddLearnerActor(members),
           promoteMember: definePromoteMemberActor(members),

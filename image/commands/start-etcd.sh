@@ -11,5 +11,7 @@ cat > etcd.env.new
 seed=/usr/lib/regent/seed-etcd
 if [ $# -gt 0 ] && [ -x $seed ]; then echo "$key" | $seed "$1"; fi
 if cmp -s etcd.env.new etcd.env && [[ $(sv status etcd) == run:* ]]; then exit 0; fi
+# Only at the first start is the member list current.
+if [ ! -e etcd.env ] && [ -L /var/lib/etcd ]; then /usr/lib/regent/forget-dead-members >&2; fi
 mv etcd.env.new etcd.env
 flock -s /run/regent/rebuilding sv up etcd >&2

@@ -1,6 +1,8 @@
 /** The effects of a recovery after a quorum loss. They decide nothing. */
+import { errorMessageOf } from '../domain/errors.ts';
 import type { MemberStatus } from '../domain/etcd/leadership.ts';
 import type { ChosenSurvivor, RecoverySurvey, Sighting } from '../domain/etcd/recovery-survey.ts';
+import type { LogSurvey } from '../domain/etcd/seed-plan.ts';
 import type { ReachableNode } from '../domain/mesos/observations.ts';
 import type { Ports } from '../ports/ports.ts';
 import { effect } from './effect.ts';
@@ -51,6 +53,20 @@ export function defineRecoveryActors({ etcd, shell, store }: Pick<Ports, 'etcd' 
       const lists = await Promise.all(responding.map((node) => etcd.members([node]).catch(unanswered)));
       return { hasQuorum: lists.some((listed) => listed !== undefined), sightings, chosen };
     }),
+    surveyLogs: effect<LogSurvey, Endpoints>(async ({ endpoints }, signal) => {
+      const read = async (node: ReachableNode): Promise<LogSurvey['hosts'][number]> => {
+        const found = await shell.listDeadMembers(node, signal).catch((error: unknown) => ({ logs: [], failure: errorMessageOf(error) }));
+        return { ...found, readerId: node.taskId };
+      };
+      const hosts = await Promise.all(endpoints.map(read));
+      const readers = hosts.some(({ logs }) => logs.length > 0) ? endpoints : [];
+      // A container whose folder is not the share lacks the record, so all must agree.
+      const usages = await Promise.all(readers.map((node) => shell.readEtcdUsage(node, signal).catch(unanswered)));
+      return { hosts, usage: usages.every((usage) => usage === 'unused') ? 'unused' : 'used' };
+    }),
+    saveLog: effect<void, { reader: ReachableNode; taskId: string }>(({ reader, taskId }, signal) =>
+      shell.saveDeadMember(reader, taskId, signal),
+    ),
     saveSurvivor: effect<void, ChosenSurvivor>((survivor) => store.saveSurvivor(survivor)),
     forceNewCluster: effect<string, ReachableNode & { leaves: string | null }>(({ leaves, ...node }, signal) =>
       shell.rebuildEtcd(node, leaves, signal),

@@ -80,6 +80,7 @@ export const statusSchema = s.object<ClusterStatus>({
       fullDisk: s.optional(s.string("Which disk lacks how much space, if the survivor's is too full for a recovery")),
       hostsToKeepOff: messages('Hosts of the members that do not respond but may still run'),
       possiblyAhead: s.optional(messages('Task ids of the members that may have writes which the survivor, or else the snapshot, lacks')),
+      logRisk: s.optional(s.string("Why the members' logs may lack writes, if all members have died")),
       isProvisional: s.optional(s.boolean('Present until all members have been polled')),
     }),
   ),

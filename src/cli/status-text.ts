@@ -3,7 +3,7 @@ import type { ContainerSettings } from '../domain/changes/changes.ts';
 import { formatEventLogEntry } from '../domain/events/event-log.ts';
 import { nameHints } from '../domain/hint.ts';
 import { nameOfTask } from '../domain/containers/find-container.ts';
-import { adviceFor } from '../domain/etcd/quorum-advice.ts';
+import { adviceFor, isQuorumLost } from '../domain/etcd/quorum-advice.ts';
 import { describeActiveDaemon, standbyAdvice } from '../domain/monitoring/standby.ts';
 import type { ClusterStatus, ContainerStatus } from '../domain/monitoring/status.ts';
 import { daysSince } from '../provision/image/age.ts';
@@ -31,7 +31,7 @@ export function statusText(report: StatusReport, verbose: boolean): string {
   const problems = [
     ...report.problems.map(({ message, fix }) => (fix === undefined ? message : `${message}. ${fix}`)),
     // After a quorum loss, show only that: all other waits follow from it.
-    ...(status.state.includes('membership.quorumLost') && !verbose
+    ...(isQuorumLost(status) && !verbose
       ? [nameHints(adviceFor(status.quorumLoss, (taskId) => nameOfTask(status.containers, taskId)).message, status.name)]
       : status.waitingFor),
     ...warningsOf(status),
@@ -130,7 +130,7 @@ function jobLines({ jobs }: ClusterStatus): readonly string[] {
 
 function healthOf({ status, processes, problems }: StatusReport): string {
   if (processes.some(({ role, pid }) => role === 'gateway' && pid === null)) return 'unavailable';
-  if (status.state.includes('membership.quorumLost')) return 'unavailable';
+  if (isQuorumLost(status)) return 'unavailable';
   if (status.state.startsWith('paused')) return 'paused';
   if (!status.whole) return status.exposure.container === null ? 'unavailable' : 'degraded';
   return problems.length + warningsOf(status).length === 0 ? 'healthy' : 'serving, with problems';

@@ -4,6 +4,7 @@ import type { VersionedRoster } from '../domain/jupyter/kernel-lease.ts';
 import type { Kernel, SaveDeadline, SavedKernels, Work } from '../domain/jupyter/kernels.ts';
 import type { EtcdUsage } from '../domain/etcd/quorum-recovery.ts';
 import type { EtcdDisk, LocalState } from '../domain/etcd/recovery-survey.ts';
+import type { HostLogs } from '../domain/etcd/seed-plan.ts';
 import type { EtcdSeed, Snapshot } from '../domain/etcd/snapshots.ts';
 import type { JupyterFailure, JupyterProbeResult } from '../domain/mesos/observations.ts';
 
@@ -75,7 +76,7 @@ export interface NodeShell {
   renewCertificates(node: Node, hostKeyFingerprint: string, signal: AbortSignal): Promise<void>;
   /**
    * Starts the container's etcd member. An initial member starts from the newest snapshot, and fails if the share is unavailable. Resolves
-   * to `null` for a joining member.
+   * to `null` for a joining member. It deletes the logs of the host's dead members that `initialCluster` does not name.
    */
   startEtcd(node: Node, start: EtcdStart, signal: AbortSignal): Promise<EtcdSeed | null>;
   /** Whether users have written to etcd through any member. Needs no quorum. */
@@ -91,6 +92,10 @@ export interface NodeShell {
   probeEtcd(node: Node, signal: AbortSignal): Promise<LocalState>;
   /** Reads the position of the member's log, and checks the free space. etcd need not run. */
   readEtcdDisk(node: Node, signal: AbortSignal): Promise<EtcdDisk>;
+  /** Lists the logs that dead members have left on the container's host. If there are any, it needs the share. */
+  listDeadMembers(node: Node, signal: AbortSignal): Promise<HostLogs>;
+  /** Saves the log of a dead member on the container's host as a snapshot, unless the newest one is as recent. */
+  saveDeadMember(node: Node, taskId: string, signal: AbortSignal): Promise<void>;
   /** Lists the etcd snapshots in the share, newest first. */
   listSnapshots(node: Node, signal: AbortSignal): Promise<readonly Snapshot[]>;
   /**
@@ -172,6 +177,7 @@ export const unfencedShellMethods = [
   'readEtcdUsage',
   'probeEtcd',
   'readEtcdDisk',
+  'listDeadMembers',
   'listSnapshots',
   'listKernels',
   'probeJupyter',

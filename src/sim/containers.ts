@@ -5,10 +5,11 @@ import { isNewerVersion, type RosterVersion, type VersionedRoster } from '../dom
 import type { Work } from '../domain/jupyter/kernels.ts';
 import type { LeaseProof } from '../domain/jupyter/lease-proof.ts';
 import { servingLeasePollMs, servingLeaseMs, servesUntilMs } from '../domain/jupyter/serving-lease.ts';
+import type { HostLogs } from '../domain/etcd/seed-plan.ts';
 import type { Snapshot } from '../domain/etcd/snapshots.ts';
 import { isOtherTask } from '../domain/mesos/task-id.ts';
 import type { Node, NodeEvent, NodeShell } from '../ports/node-shell.ts';
-import type { Log, SimEtcd } from './etcd.ts';
+import type { Log, Remains, SimEtcd } from './etcd.ts';
 import { defectOf } from './images.ts';
 import type { SimKernel } from './kernels.ts';
 import type { Network, Place } from './network.ts';
@@ -141,6 +142,8 @@ export class SimContainers {
   standby: 'warm' | 'cold' = 'warm';
   /** Whether runs count as busy kernels, as in the product. If not, planned removals take less time and lose more runs. */
   listsRuns = false;
+  /** What dead etcd members have left on their agents' disks, by task id. */
+  readonly deadMembers = new Map<Place, Remains & { readonly agentId: Place }>();
   /** Mounted in every container. */
   readonly share: SimShare;
   readonly #clock: VirtualClock;
@@ -248,6 +251,8 @@ export class SimContainers {
     container.jupyter = 'down';
     this.#etcd.frozen.delete(taskId);
     this.#network.end(taskId);
+    const remains = this.#etcd.remainsOf(taskId);
+    if (remains !== undefined) this.deadMembers.set(taskId, { ...remains, agentId: container.agentId });
     this.#etcd.stop(taskId);
     for (const { end } of container.watchers) end();
     return true;
@@ -393,6 +398,8 @@ export class SimContainers {
           try {
             container.isMember = true;
             this.#etcd.start(container.taskId, container.address, start, snapshot?.log);
+            for (const [taskId] of this.#deadMembersBeside(container))
+              if (!`,${start.initialCluster}`.includes(`,${taskId}=`)) this.deadMembers.delete(taskId);
           } catch (error) {
             this.#report(container, { kind: 'died', service: 'etcd', isRequested: false });
             // The supervisor accepted the command, so the call succeeds. The daemon sees etcd's exit later, when the container dies.
@@ -407,6 +414,18 @@ export class SimContainers {
           return this.#etcd.hasData(taskId) ? 'present' : 'absent';
         }),
       readEtcdDisk: (node, signal) => run(node, signal, [20, 100], ({ taskId }) => ({ log: this.#etcd.logOf(taskId) })),
+      listDeadMembers: (node, signal) =>
+        this.deadMembers.size === 0
+          ? Promise.resolve({ logs: [] })
+          : run(node, signal, [20, 100], (container) => this.#listDeadMembers(container)),
+      saveDeadMember: (node, taskId, signal) =>
+        run(node, signal, [300, 1_500], (container) => {
+          const remains = new Map(this.#deadMembersBeside(container)).get(taskId);
+          if (remains === undefined) throw new RegentError('REGENT_NODE_FAILED', `this host has no log of ${taskId}`);
+          const [newest] = this.#snapshotsSeenBy(container);
+          if (remains.log.revision > Number(newest?.revision ?? 0))
+            this.#saveSnapshot(container, false, remains.log, remains.position.clusterId);
+        }),
       listSnapshots: (node, signal) => run(node, signal, [20, 100], (container) => this.#snapshotsSeenBy(container)),
       saveSnapshot: (node, { isUndo }, signal) => run(node, signal, [20, 400], (container) => this.#saveSnapshot(container, isUndo)),
       restoreSnapshot: (node, wanted, signal) =>
@@ -613,15 +632,36 @@ export class SimContainers {
     this.#rules.rosterReceived?.(container);
   }
 
-  #saveSnapshot(container: SimContainer, isUndo: boolean): readonly SimSnapshot[] {
+  #deadMembersBeside({ agentId, taskId }: SimContainer): readonly (readonly [Place, Remains])[] {
+    return [...this.deadMembers].filter(([dead, remains]) => remains.agentId === agentId && clusterOf(dead) === clusterOf(taskId));
+  }
+
+  /** As in etcd/logs.py. */
+  #listDeadMembers(container: SimContainer): HostLogs {
+    const dead = this.#deadMembersBeside(container);
+    if (dead.length === 0) return { logs: [] };
+    const [newest] = this.#snapshotsSeenBy(container);
+    const logs = dead.map(([taskId, { position, log }]) => ({
+      ...position,
+      taskId,
+      revision: position.clusterId === newest?.clusterId ? newest.revision : String(log.revision),
+    }));
+    return { logs, snapshotRevision: newest?.revision ?? '0' };
+  }
+
+  #saveSnapshot(
+    container: SimContainer,
+    isUndo: boolean,
+    log = this.#etcd.heldBy(container.taskId),
+    clusterId = this.#etcd.clusterIdOf(container.taskId),
+  ): readonly SimSnapshot[] {
     const others = this.#snapshotsSeenBy(container);
-    const log = this.#etcd.heldBy(container.taskId);
     const taken = {
       file: `snapshot-${this.#clock.now()}`,
       revision: String(log.revision),
       cluster: clusterOf(container.taskId),
       log,
-      clusterId: this.#etcd.clusterIdOf(container.taskId),
+      clusterId,
       // eslint-disable-next-line no-restricted-globals -- formats the virtual time
       takenAt: new Date(this.#clock.now()).toISOString(),
       bytes: 0,

@@ -120,6 +120,11 @@ export interface EtcdRules {
   readonly memberStarted: (memberId: string, taskId: Place) => void;
 }
 
+export interface Remains {
+  readonly position: MemberLog;
+  readonly log: Log;
+}
+
 /** The actual state of an etcd cluster, regardless of what any daemon can observe. */
 export interface Truth {
   readonly leader: string | null;
@@ -317,6 +322,12 @@ export class SimEtcd {
     return this.#running.has(taskId);
   }
 
+  /** What a member leaves on its host's disk if its container dies now. */
+  remainsOf(taskId: Place): Remains | undefined {
+    const process = this.#running.get(taskId);
+    return process && { position: positionOf(process), log: process.log };
+  }
+
   /** The log on a member's disk, even if its process is stopped. */
   logOf(taskId: Place): MemberLog | undefined {
     const process = this.#running.get(taskId);
@@ -412,6 +423,12 @@ export class SimEtcd {
     if (cluster === undefined) return null;
     const { leader, members, term, log } = cluster;
     return { leader: leader?.taskId ?? null, members, term, keys: log.keys };
+  }
+
+  /** The committed log of the newest cluster, and that cluster's id. */
+  committed(owner: string): { readonly clusterId: string; readonly log: Log } | undefined {
+    const cluster = this.#byOwner.get(owner)?.[0];
+    return cluster && { clusterId: cluster.token, log: cluster.log };
   }
 
   /** The voters, including dead ones, of the newest cluster that ever had a leader; `null` before the first election. */

@@ -19,6 +19,7 @@ export function followAdvice(world: SimWorld): void {
     world.clock.setTimeout(check, checkEveryMs);
     const state = world.daemons.actorOf(world.daemonPlace ?? '')?.getSnapshot();
     const loss = readQuorumLoss(world);
+    if (loss?.logRisk !== undefined) return world.recover();
     if (state?.hasTag('awaitingRecovery') !== true || loss === undefined || loss.isProvisional === true) return quiet;
     world.safety.advised(loss);
     const { markGone } = adviceFor(loss);

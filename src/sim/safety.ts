@@ -96,6 +96,19 @@ export class SafetyChecker {
         this.#broken(`the advice gives up ${taskId} without a warning that it has later writes than ${survivor ?? 'the snapshot'}`);
   }
 
+  /** Whether a bootstrap with these keys loses acknowledged writes, although its containers' agents have a log of the last etcd cluster. */
+  isKeptLogIgnored(keys: ReadonlyMap<string, string>): boolean {
+    const { containers, etcd, name, store } = this.#world;
+    const committed = etcd.committed(name);
+    if (committed === undefined || committed.log.keys === keys) return false;
+    const agents = containers
+      .livingOf(name)
+      .flatMap(({ taskId, agentId }) => (store.intents.get(taskId)?.initialCluster == null ? [] : agentId));
+    return containers.deadMembers
+      .values()
+      .some(({ agentId, position }) => agents.includes(agentId) && position.clusterId === committed.clusterId && position.term > 1);
+  }
+
   /** Checks that no member restarts with an empty disk. Its votes are stored only there, so it could vote twice in a term. */
   #memberStarted(memberId: string, taskId: string): void {
     const before = this.#members.get(memberId);

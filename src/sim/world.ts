@@ -134,6 +134,9 @@ export class SimWorld {
       ...rules,
       bootstrapping: (initialMember, keys) => {
         rules.bootstrapping(initialMember, keys);
+        if (onQuorumLoss !== 'accept-loss' && !this.#isLossAccepted && this.safety.isKeptLogIgnored(keys))
+          this.#violated(`${initialMember} bootstraps etcd and loses acknowledged writes without confirmation, although a log is left`);
+        this.#isLossAccepted = false;
         this.etcdClients.wentBack(keys);
       },
       rebuilding: (survivor, rebuilding) => {

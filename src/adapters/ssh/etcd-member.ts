@@ -2,6 +2,7 @@
 import { RegentError } from '../../domain/errors.ts';
 import type { MemberLog } from '../../domain/etcd/member-log.ts';
 import { clientUrlOf, peerUrlOf } from '../../domain/etcd/membership.ts';
+import type { HostLogs } from '../../domain/etcd/seed-plan.ts';
 import type { EtcdSeed, Snapshot } from '../../domain/etcd/snapshots.ts';
 import type { EtcdStart, Node, NodeShell } from '../../ports/node-shell.ts';
 import type { ConnectionPool } from './pool.ts';
@@ -9,7 +10,16 @@ import { script } from './scripts.ts';
 
 type EtcdCommands = Pick<
   NodeShell,
-  'startEtcd' | 'rebuildEtcd' | 'probeEtcd' | 'readEtcdDisk' | 'readEtcdUsage' | 'listSnapshots' | 'saveSnapshot' | 'restoreSnapshot'
+  | 'startEtcd'
+  | 'rebuildEtcd'
+  | 'probeEtcd'
+  | 'readEtcdDisk'
+  | 'listDeadMembers'
+  | 'saveDeadMember'
+  | 'readEtcdUsage'
+  | 'listSnapshots'
+  | 'saveSnapshot'
+  | 'restoreSnapshot'
 >;
 
 /** These paths also appear in the image's `etcdctl` wrapper and in etcd/client.py. */
@@ -23,6 +33,8 @@ export const etcdFiles = {
 /** No longer than a recovery polls a silent member anyway, so that a lost host does not delay it. */
 const probeMs = 4_000;
 const readMs = 9_000;
+/** The listing may have to read a large database. */
+const listLogsMs = 30_000;
 const snapshotsKept = 12;
 const python = 'python3 -ISEB /usr/lib/regent/python';
 const mib = 1024 ** 2;
@@ -58,6 +70,15 @@ export function etcdMemberCommands(pool: ConnectionPool, snapshotKey: string): E
       const deadline = AbortSignal.any([signal, AbortSignal.timeout(readMs)]);
       const [missingMib, log] = (await pool.run(node, "reading etcd's log", script('read-etcd-disk'), deadline)).trim().split('\n');
       return { missingMib: Number(missingMib), ...(log !== undefined && { log: JSON.parse(log) as MemberLog }) };
+    },
+
+    async listDeadMembers(node, signal) {
+      const deadline = AbortSignal.any([signal, AbortSignal.timeout(listLogsMs)]);
+      return JSON.parse(await pool.run(node, "reading the dead members' logs", script('dead-members', 'list'), deadline)) as HostLogs;
+    },
+
+    async saveDeadMember(node, taskId, signal) {
+      await pool.run(node, 'saving a log as a snapshot', script('dead-members', 'save', taskId), signal, `${snapshotKey}\n`);
     },
 
     async readEtcdUsage(node, signal) {

@@ -1,6 +1,7 @@
 import { RegentError, UsageError } from '../../domain/errors.ts';
 import { describeAge } from '../../domain/events/snapshot.ts';
 import { findContainer, nameOfTask } from '../../domain/containers/find-container.ts';
+import { isQuorumLost } from '../../domain/etcd/quorum-advice.ts';
 import type { Confirmation } from '../../domain/etcd/recovery-plan.ts';
 import { findSnapshot, type Snapshot } from '../../domain/etcd/snapshots.ts';
 import type { ClusterStatus } from '../../domain/monitoring/status.ts';
@@ -20,7 +21,7 @@ export async function recover(options: RecoverOptions, output: Output): Promise<
   const { name, api } = cluster;
   cluster.requireOperatorApi();
   const status = await api.until((now) => isSurveyed(now) && (wanted === undefined || isListCurrent(now)), countdown);
-  const isLost = status.state.includes('membership.quorumLost');
+  const isLost = isQuorumLost(status);
   const snapshot = wanted === undefined ? null : chooseSnapshot(wanted, status.snapshots);
   if (!isLost && snapshot === null) throw nothingToRecover(status);
   const survivor = isLost && from !== undefined ? findContainer(from, status.containers) : null;
@@ -80,6 +81,13 @@ function isSurveyed({ quorumLoss, decisions }: ClusterStatus): boolean {
  * @param chosen the task id that `--from` selects
  */
 function describeRecovery({ quorumLoss, containers, snapshots: [newest] }: ClusterStatus, chosen: string | undefined): readonly string[] {
+  if (quorumLoss?.logRisk !== undefined) {
+    const seed = quorumLoss.survivor === null ? '' : `the log of ${quorumLoss.survivor}, unless that is older than `;
+    return [
+      `All members have died, and ${quorumLoss.logRisk}.`,
+      `This starts etcd from ${seed}the newest snapshot. Any later writes are lost.`,
+    ];
+  }
   const taskId = chosen ?? quorumLoss?.survivor;
   const survivor = containers.find((container) => container.taskId === taskId);
   const source = survivor === undefined ? 'the most up-to-date survivor' : `${survivor.name ?? taskId} on ${survivor.agent}`;
@@ -90,7 +98,8 @@ function describeRecovery({ quorumLoss, containers, snapshots: [newest] }: Clust
   const names = ahead.map((other) => nameOfTask(containers, other)).join(' and ');
   return [
     taskId === null
-      ? 'No voter responds. This starts etcd from the newest snapshot, provided that the agents of the missing members are marked gone.'
+      ? "No voter responds. This starts etcd from the dead members' logs or the newest snapshot, " +
+        'provided that the agents of the missing members are marked gone.'
       : `This forces a new etcd cluster from ${source}${revision}. Writes that it has not received are lost.`,
     ...(names === ''
       ? []

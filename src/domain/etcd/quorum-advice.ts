@@ -8,6 +8,8 @@ export interface QuorumLoss extends Pick<RecoveryPlan, 'survivor' | 'revision' |
   readonly possiblyAhead?: readonly string[];
   /** Set until the members have been surveyed. A member that serves no client is not known before that. */
   readonly isProvisional?: boolean;
+  /** Set if all members have died. It says why their logs may lack writes, and `survivor` is the member whose log would be used. */
+  readonly logRisk?: string;
 }
 
 export interface Advice {
@@ -30,6 +32,11 @@ export function quorumLossOf(situation: Situation, survey: RecoverySurvey | null
 export function adviceFor(loss: QuorumLoss | undefined, nameOf = (taskId: string): string => taskId): Advice {
   if (loss?.isProvisional === true)
     return { markGone: [], message: 'etcd has lost its quorum. Regent is polling the members; `./regent recover` shows what is left.' };
+  if (loss?.logRisk !== undefined)
+    return {
+      markGone: [],
+      message: `all etcd members have died, and ${loss.logRisk}. To start without the latest writes, run \`./regent recover\`.`,
+    };
   if (loss?.fullDisk !== undefined)
     return { markGone: [], message: `etcd has lost its quorum and cannot be recovered yet: ${loss.fullDisk}. Free up space there.` };
   const { survivor, hostsToKeepOff: hosts = [], possiblyAhead = [] } = loss ?? {};
@@ -40,7 +47,8 @@ export function adviceFor(loss: QuorumLoss | undefined, nameOf = (taskId: string
     'run `./regent recover`',
   ];
   const holder = survivor == null ? 'the survivors' : `the survivor ${nameOf(survivor)}`;
-  const lost = survivor === null ? 'since the newest snapshot' : `that ${holder} had not received`;
+  const lost =
+    survivor === null ? 'since the newest snapshot that are in no log on the remaining hosts' : `that ${holder} had not received`;
   const ahead = possiblyAhead.length === 0 ? '' : ` ${possiblyAhead.map(nameOf).join(' and ')} may have such writes.`;
   const hung = markGone.length === 0 ? '' : ' If a host is running and only its container hangs, kill that container instead.';
   return {
@@ -50,3 +58,7 @@ export function adviceFor(loss: QuorumLoss | undefined, nameOf = (taskId: string
       `etcd writes ${lost} are lost, and files are kept.${ahead}${hung}`,
   };
 }
+
+/** Whether `recover` applies. A daemon of an earlier release reports only its state. */
+export const isQuorumLost = ({ state, quorumLoss }: { readonly state: string; readonly quorumLoss?: QuorumLoss }): boolean =>
+  quorumLoss !== undefined || state.includes('membership.quorumLost');

@@ -19,6 +19,8 @@ export interface Confirmation {
   readonly shown?: Pick<RecoveryPlan, 'survivor' | 'possiblyAhead'>;
 }
 
+export const confirmedIn = ({ taskId, shown }: Confirmation): string | null => taskId ?? shown?.survivor ?? null;
+
 export type RecoveryStep =
   /** `leaves` is the survivor's cluster, unless that is a guess. It lets the container ignore a request that arrives too late. */
   | { readonly kind: 'force'; readonly survivor: ChosenSurvivor; readonly leaves: string | null }

@@ -8,8 +8,11 @@ export const etcdEvents = {
   'etcd.all_members_lost': defineEvent(
     'error',
     {},
-    () => 'all etcd members died: creating a new cluster from the latest snapshot. Files in /shared are kept',
+    () => 'all etcd members died: creating a new cluster from their logs, or else from the latest snapshot. Files in /shared are kept',
   ),
+  'etcd.log_saved': defineEvent('info', task, (f) => `saved the log of the dead member ${f.taskId} for the new etcd cluster`),
+  'etcd.log_failed': defineFailure('warning', "cannot recover etcd's keys from the dead members' logs, retrying"),
+  'etcd.logs_missing': defineFailure('warning', 'the new etcd cluster may lack the latest writes'),
   'etcd.complete': defineEvent('info', { size: 'number' }, (f) => `etcd has all ${f.size} members again`),
   'member.adding': defineEvent('info', task, (f) => `adding ${f.taskId} to etcd as a learner`),
   'member.starting': defineEvent('info', task, (f) => `starting etcd in ${f.taskId}`),

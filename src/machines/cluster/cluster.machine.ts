@@ -125,7 +125,7 @@ export const clusterMachine = chart.createMachine({
         {
           id: 'membership',
           src: 'membership',
-          input: ({ context }) => ({ size: context.size, formed: isFormed(context) }),
+          input: ({ context }) => ({ size: context.size, formed: isFormed(context), policy: context.onQuorumLoss }),
           onError: exitOnFailure('membership'),
         },
         {

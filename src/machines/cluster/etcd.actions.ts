@@ -25,6 +25,8 @@ export const etcdActions = {
 
   forwardConfirmation: enqueueWith(({ enqueue }, command: On<'etcd.recover'>) => enqueue.sendTo('recovery', command)),
 
+  confirmSeed: enqueueWith(({ enqueue }, command: On<'etcd.recover'>) => enqueue.sendTo('membership', command)),
+
   noteSurvey: assignWith(({ context }, { survey }: RecoveryOutput) => ({ survey: survey ?? context.survey })),
 
   forgetSurvey: cluster.assign({ survey: null }),

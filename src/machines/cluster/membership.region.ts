@@ -57,7 +57,11 @@ export const membership = chart.createStateConfig({
     'member.start': { actions: withEvent('startJoiningMember') },
   },
   states: {
-    bootstrapping: { meta: waiting('the containers to bootstrap etcd', 'Check the missing container.'), always: [recreateEtcd, rebuild] },
+    bootstrapping: {
+      meta: waiting('the containers to bootstrap etcd', 'Check the missing container.'),
+      always: [recreateEtcd, rebuild],
+      on: { 'etcd.recover': { actions: withEvent('confirmSeed') } },
+    },
     complete: {
       tags: 'membershipComplete',
       meta: stable({ name: 'membership complete' }),

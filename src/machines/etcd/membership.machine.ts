@@ -14,12 +14,14 @@ import {
   type SparedMember,
   type WantedMember,
 } from '../../domain/etcd/membership.ts';
-import { killsPerSurvey } from '../../domain/etcd/recovery-plan.ts';
+import type { OnQuorumLoss } from '../../domain/etcd/quorum-recovery.ts';
+import { confirmedIn, killsPerSurvey, type Confirmation } from '../../domain/etcd/recovery-plan.ts';
 import { roleOf, type RecoverySurvey } from '../../domain/etcd/recovery-survey.ts';
+import { planSeed, whyInconclusive, type LogSurvey, type SeedPlan, type SeedSource } from '../../domain/etcd/seed-plan.ts';
 import { delaysOf } from '../shared/delays.ts';
 import { limits } from '../shared/limits.ts';
 import { required, withEvent, type EventOf } from '../shared/params.ts';
-import { reported } from '../shared/report.ts';
+import { reported, timedOut } from '../shared/report.ts';
 import { promiseSlot, reasonOf } from '../shared/slots.ts';
 import { advice, stable, waiting, type StateMeta } from '../shared/labels.ts';
 import type { ReachableNode } from '../../domain/mesos/observations.ts';
@@ -31,11 +33,20 @@ export interface MembershipInput {
   readonly size: number;
   /** Whether the cluster has already been formed. If so, it is not bootstrapped again unless all members die. */
   readonly formed: boolean;
+  readonly policy: OnQuorumLoss;
 }
 
 interface MembershipContext {
   size: number;
   formed: boolean;
+  policy: OnQuorumLoss;
+  /** What the next bootstrap starts from. */
+  seed: SeedPlan | null;
+  /** The plan that an operator is asked to confirm. It stays while the logs are tried again. */
+  unconfirmedSeed: SeedPlan | null;
+  confirmation: Confirmation | null;
+  /** Why a dead member's log could not be saved, by its task id. */
+  logFailures: Readonly<Record<string, string>>;
   wanted: readonly WantedMember[];
   /** The containers of the latest bootstrap, including those that have died since. */
   initialMembers: readonly WantedMember[];
@@ -52,6 +63,21 @@ interface MembershipContext {
 const rememberedEvents = 4;
 
 const assumeFormed = { target: '#membership.listingMembers', actions: 'noteFormed' } as const;
+const noSeed = { seed: null, unconfirmedSeed: null, confirmation: null, logFailures: {} } as const;
+/** Notes the containers without interrupting the current step, unless they turn out to have had a leader. */
+const continueUnlessFormed = {
+  'members.wanted': [
+    { guard: withEvent('hasHadLeader'), target: '#membership.listingMembers', actions: [withEvent('noteWanted'), 'noteFormed'] },
+    { actions: withEvent('noteWanted') },
+  ],
+} as const;
+const retrySeed = <const Type extends string>(type: Type) => {
+  const target = '#membership.forming.retryingBootstrap';
+  return {
+    onError: { target, actions: { type, params: ({ event }: { event: { error: unknown } }) => reasonOf(event.error) } },
+    onTimeout: { target, actions: { type, params: timedOut } },
+  } as const;
+};
 const relistOnChange = { 'members.wanted': { target: 'listingMembers', actions: withEvent('noteWanted') } };
 
 export const membershipMachine = setup({
@@ -63,6 +89,8 @@ export const membershipMachine = setup({
   },
   actors: {
     surveyMembers: promiseSlot<RecoverySurvey, { endpoints: readonly ReachableNode[]; needsUsage: boolean }>('surveyMembers'),
+    surveyLogs: promiseSlot<LogSurvey, { endpoints: readonly ReachableNode[] }>('surveyLogs'),
+    saveLog: promiseSlot<void, { reader: ReachableNode; taskId: string }>('saveLog'),
     listMembers: promiseSlot<readonly ListedMember[], { endpoints: readonly ReachableNode[] }>('listMembers'),
     addLearner: promiseSlot<void, { endpoints: readonly ReachableNode[]; peerUrl: string }>('addLearner'),
     promoteMember: promiseSlot<void, { endpoints: readonly ReachableNode[]; memberId: string }>('promoteMember'),
@@ -85,6 +113,19 @@ export const membershipMachine = setup({
       reportedKeys: [],
     }),
     noteFormed: assign({ formed: true }),
+    forgetSeed: assign(noSeed),
+    reportSurveyFailure: sendParent((_, reason: string) => reported(createEvent('etcd.log_failed', { reason }))),
+    noteLogFailure: enqueueActions(({ context, enqueue }, reason: string) => {
+      enqueue.assign({ logFailures: { ...context.logFailures, [sourceOf(context).taskId]: reason } });
+      enqueue.sendParent(reported(createEvent('etcd.log_failed', { reason })));
+    }),
+    reportSeedRisk: enqueueActions(({ context: { seed }, enqueue }) => {
+      if (seed?.risk != null) enqueue.sendParent(reported(createEvent('etcd.logs_missing', { reason: seed.risk })));
+    }),
+    requestConfirmation: enqueueActions(({ context: { seed }, enqueue }) => {
+      enqueue.assign({ unconfirmedSeed: seed, confirmation: null });
+      enqueue.sendParent(reported(createEvent('quorum.confirmation_needed', { reason: required(seed?.risk ?? null, 'a risk') })));
+    }),
     notify: sendParent((_, params: MembershipToCluster): MembershipToCluster => params),
     report: sendParent((_, event: RegentEvent) => reported(event)),
     requestMemberStart: sendParent(({ context }): MembershipToCluster => {
@@ -128,6 +169,19 @@ export const membershipMachine = setup({
     /** A quorum is healthy, so the cluster exists, whichever daemon bootstrapped it. */
     hasHealthyQuorum: ({ context }) => context.wanted.filter(({ healthy }) => healthy).length >= quorum(context.size),
     canForm: ({ context }) => context.wanted.length === context.size,
+    /** An earlier daemon has begun this bootstrap, and all initial members must start from the same snapshot. */
+    canResumeForming: ({ context }) => context.wanted.length === context.size && context.wanted.some(({ started }) => started),
+    hasHadLeader: (_, { formed }: EventOf<ClusterToMembership, 'members.wanted'>) => formed,
+    /** A confirmation covers only the log that it names or that was shown, or any log if it has neither. */
+    isSeedUnconfirmed: ({ context: { seed, confirmation } }) =>
+      seed?.needsConfirmation === true &&
+      (confirmation === null ||
+        ((confirmation.taskId ?? confirmation.shown) !== undefined && confirmedIn(confirmation) !== (seed.source?.taskId ?? null))),
+    /** A container that has started meanwhile may be on a host with other logs. */
+    isSurveyCurrent: ({ context: { wanted, size } }, { output }: { output: LogSurvey }) =>
+      wanted.length === size && wanted.every(({ taskId }) => output.hosts.some(({ readerId }) => readerId === taskId)),
+    isSurveyInconclusive: (_, { output }: { output: LogSurvey }) => whyInconclusive(output) !== null,
+    isSnapshotTheSeed: ({ context }) => context.seed?.source === null,
     hasSurvivors: ({ context }) => remaining(context, context.endpoints).length > 0,
     /** Members that have died during the survey do not count. */
     areSurvivorsEmpty: ({ context }, { output }: { output: RecoverySurvey }) =>
@@ -142,12 +196,23 @@ export const membershipMachine = setup({
     isReplacing: ({ context }) => context.step.kind === 'replace',
     isPromoting: ({ context }) => context.step.kind === 'promote',
   },
-  delays: delaysOf('bootstrapRetryMs', 'membersAuditMs', 'membershipCallMs', 'membershipWaitMs', 'startEtcdMs', 'surveyMs'),
+  delays: delaysOf(
+    'bootstrapRetryMs',
+    'membersAuditMs',
+    'membershipCallMs',
+    'membershipWaitMs',
+    'retryLogsMs',
+    'saveLogMs',
+    'startEtcdMs',
+    'surveyMs',
+  ),
 }).createMachine({
   id: 'membership',
   context: ({ input }) => ({
     size: input.size,
     formed: input.formed,
+    policy: input.policy,
+    ...noSeed,
     wanted: [],
     initialMembers: [],
     spared: [],
@@ -167,6 +232,13 @@ export const membershipMachine = setup({
 
     forming: {
       initial: 'awaitingInitialMembers',
+      exit: 'forgetSeed',
+      on: {
+        'etcd.recover': {
+          guard: ({ context }) => context.unconfirmedSeed !== null,
+          actions: assign({ confirmation: ({ event }) => event }),
+        },
+      },
       states: {
         awaitingInitialMembers: {
           meta: initialMembersLabel,
@@ -174,7 +246,8 @@ export const membershipMachine = setup({
             { guard: 'hasHealthyQuorum', target: '#membership.listingMembers', actions: 'noteFormed' },
             // A kill that has not taken effect is repeated, but only after another survey.
             { guard: 'hasSurvivors', target: 'probingSurvivors' },
-            { guard: 'canForm', target: 'bootstrapping' },
+            { guard: 'canResumeForming', target: 'bootstrapping' },
+            { guard: 'canForm', target: 'seeding' },
           ],
           on: {
             'members.wanted': [
@@ -186,6 +259,65 @@ export const membershipMachine = setup({
               },
               { actions: withEvent('noteWanted'), target: 'awaitingInitialMembers', reenter: true },
             ],
+          },
+        },
+        seeding: {
+          description: "The latest log that the dead members have left on the containers' hosts becomes the newest snapshot.",
+          initial: 'readingLogs',
+          on: continueUnlessFormed,
+          onDone: [{ guard: 'canForm', target: 'bootstrapping', actions: 'reportSeedRisk' }, { target: 'awaitingInitialMembers' }],
+          states: {
+            readingLogs: {
+              meta: waiting("the containers to read the logs of etcd's former members", advice.container),
+              invoke: {
+                id: 'surveyLogs',
+                src: 'surveyLogs',
+                input: ({ context }) => ({ endpoints: context.wanted.map(({ taskId, address }) => ({ taskId, address })) }),
+                onDone: [
+                  {
+                    guard: withEvent('isSurveyInconclusive'),
+                    target: '#membership.forming.retryingBootstrap',
+                    actions: { type: 'reportSurveyFailure', params: ({ event }) => required(whyInconclusive(event.output), 'a failure') },
+                  },
+                  {
+                    guard: withEvent('isSurveyCurrent'),
+                    target: 'choosingSeed',
+                    actions: assign({ seed: ({ context, event }) => planSeed(event.output, context.policy, context.logFailures) }),
+                  },
+                  { target: '#membership.forming.awaitingInitialMembers' },
+                ],
+                onError: retrySeed('reportSurveyFailure').onError,
+              },
+              after: { saveLogMs: retrySeed('reportSurveyFailure').onTimeout },
+            },
+            choosingSeed: {
+              always: [
+                { guard: 'isSeedUnconfirmed', target: 'awaitingConfirmation' },
+                { guard: 'isSnapshotTheSeed', target: 'seeded' },
+                { target: 'savingLog' },
+              ],
+            },
+            savingLog: {
+              meta: waiting("the latest log of etcd's former members to be saved as a snapshot", advice.container),
+              invoke: {
+                id: 'saveLog',
+                src: 'saveLog',
+                input: ({ context }) => ({ reader: readerOf(context), taskId: sourceOf(context).taskId }),
+                onDone: {
+                  target: 'seeded',
+                  actions: { type: 'report', params: ({ context }) => createEvent('etcd.log_saved', { taskId: sourceOf(context).taskId }) },
+                },
+                onError: retrySeed('noteLogFailure').onError,
+              },
+              after: { saveLogMs: retrySeed('noteLogFailure').onTimeout },
+            },
+            awaitingConfirmation: {
+              meta: waiting("an operator to accept the loss of etcd's latest writes", 'Run `./regent recover`.', { tone: 'bad' }),
+              entry: 'requestConfirmation',
+              always: { guard: ({ context }) => context.confirmation !== null, target: '#membership.forming.awaitingInitialMembers' },
+              after: { retryLogsMs: { target: '#membership.forming.awaitingInitialMembers', actions: assign({ logFailures: {} }) } },
+            },
+            seeded: { type: 'final' },
           },
         },
         probingSurvivors: {
@@ -202,16 +334,7 @@ export const membershipMachine = setup({
             onError: assumeFormed,
           },
           after: { surveyMs: assumeFormed },
-          on: {
-            'members.wanted': [
-              {
-                guard: ({ event }) => event.formed,
-                target: '#membership.listingMembers',
-                actions: [withEvent('noteWanted'), 'noteFormed'],
-              },
-              { actions: withEvent('noteWanted') },
-            ],
-          },
+          on: continueUnlessFormed,
         },
         retryingBootstrap: {
           meta: initialMembersLabel,
@@ -221,6 +344,7 @@ export const membershipMachine = setup({
         bootstrapping: {
           meta: waiting('the initial members to elect a leader', advice.etcd),
           entry: [
+            'forgetSeed',
             assign({ initialMembers: ({ context }) => context.wanted }),
             { type: 'report', params: ({ context }) => createEvent('etcd.bootstrapping', { size: context.wanted.length }) },
             'requestBootstrap',
@@ -375,6 +499,14 @@ export const membershipMachine = setup({
 /** The step that `choosingChange` has routed to the current state. */
 function stepOf<Kind extends MembershipStep['kind']>({ step }: MembershipContext, kind: Kind): Extract<MembershipStep, { kind: Kind }> {
   return required(step.kind === kind ? (step as Extract<MembershipStep, { kind: Kind }>) : null, `a ${kind} step`);
+}
+
+const sourceOf = ({ seed }: MembershipContext): SeedSource => required(seed?.source ?? null, 'a log');
+
+/** The container that has found the chosen log. */
+function readerOf(context: MembershipContext): ReachableNode {
+  const { taskId, address } = required(context.wanted.find((each) => each.taskId === sourceOf(context).readerId) ?? null, 'a reader');
+  return { taskId, address };
 }
 
 function deferredStep(what: string, error: unknown): MembershipStep {

@@ -4,6 +4,7 @@
  */
 import { assign, enqueueActions, sendParent, setup } from 'xstate';
 import {
+  confirmedIn,
   majorityResponds,
   planRecovery,
   type Confirmation,
@@ -43,8 +44,6 @@ function forceOf(context: RecoveryContext): Extract<RecoveryStep, { kind: 'force
 }
 
 const survivorOf = (context: RecoveryContext): ChosenSurvivor => forceOf(context).survivor;
-
-const confirmedIn = ({ taskId, shown }: Confirmation): string | null => taskId ?? shown?.survivor ?? null;
 
 const onError = {
   target: 'failed',
@@ -156,7 +155,7 @@ export const recoveryMachine = setup({
       after: { rebuildMs: onTimeout },
     },
     recovered: { type: 'final' },
-    noSurvivor: { type: 'final', description: 'The cluster chart kills what is left, and etcd starts from the newest snapshot.' },
+    noSurvivor: { type: 'final', description: 'The cluster chart kills what is left, and a new etcd cluster is bootstrapped.' },
     deferred: { type: 'final', description: 'The plan allows nothing yet.' },
     unnecessary: {
       type: 'final',

@@ -119,6 +119,7 @@ export type ClusterToMembership =
       endpoints: readonly ReachableNode[];
       formed: boolean;
     }
+  | ({ type: 'etcd.recover' } & Confirmation)
   /** All members are dead, so a new etcd cluster must be bootstrapped. */
   | { type: 'members.dead' };
 

@@ -61,6 +61,10 @@ export const limits = {
   bootstrapRetryMs: 2_000,
   /** Deadline for polling the members after a quorum loss. */
   surveyMs: 20_000,
+  /** Deadline for reading the dead members' logs, and for saving one as a snapshot. */
+  saveLogMs: 120_000,
+  /** How long a bootstrap that may lose writes waits for an operator, before it tries the dead members' logs again. */
+  retryLogsMs: 30_000,
   /** Deadline for forcing a new cluster from one member. */
   rebuildMs: 20_000,
   /** Interval between checks of whether a lost quorum is permanent. */

@@ -5,14 +5,23 @@ import { eventsSince } from '../../domain/events/event-log.ts';
 import { RegentError } from '../../domain/errors.ts';
 import type { EventCode } from '../../domain/events/catalog.ts';
 import type { OperatorCommand } from '../../domain/changes/operator-commands.ts';
-import type { Confirmation } from '../../domain/etcd/recovery-plan.ts';
+import { confirmedIn, type Confirmation } from '../../domain/etcd/recovery-plan.ts';
 import type { Snapshot } from '../../domain/etcd/snapshots.ts';
 import type { ClusterStatus, EventLogEntry } from '../../domain/monitoring/status.ts';
 import type { Countdown } from './deadline.ts';
 
 const finalSnapshotDeadline = { timeoutMs: 180_000 };
 const maxSnapshots = 3;
-const recoveryResults: readonly EventCode[] = ['quorum.discarding_members', 'quorum.recovered', 'quorum.forced', 'etcd.all_members_lost'];
+const recoveryResults: readonly EventCode[] = [
+  'quorum.discarding_members',
+  'quorum.recovered',
+  'quorum.forced',
+  'etcd.all_members_lost',
+  'etcd.log_saved',
+  'etcd.logs_missing',
+];
+/** A bootstrap that follows a confirmed recovery may need a confirmation of its own. */
+const recoveryFailures: readonly EventCode[] = ['quorum.recovery_failed', 'quorum.confirmation_needed'];
 
 export const isListCurrent = ({ isSnapshotting }: ClusterStatus): boolean => isSnapshotting !== true;
 
@@ -47,18 +56,12 @@ export async function saveKeys(api: ApiClient, { state, leader, containers }: Cl
 export async function forceNewCluster(api: ApiClient, confirmation: Confirmation, countdown: Countdown): Promise<readonly EventLogEntry[]> {
   // The joins of a large cluster push the results out of the daemon's event log.
   const results = new Map<string, EventLogEntry>();
-  const events = await perform(
-    api,
-    { type: 'etcd.recover', ...confirmation },
-    ['quorum.recovery_failed'],
-    countdown,
-    ({ state }, since) => {
-      for (const event of since) if (recoveryResults.includes(event.code)) results.set(event.sentence, event);
-      return state.includes('membership.whole');
-    },
-  );
+  const events = await perform(api, { type: 'etcd.recover', ...confirmation }, recoveryFailures, countdown, ({ state }, since) => {
+    for (const event of since) if (recoveryResults.includes(event.code)) results.set(event.sentence, event);
+    return state.includes('membership.whole');
+  });
   if (events === null) throw unknownOutcome();
-  const taskId = confirmation.taskId ?? confirmation.shown?.survivor ?? null;
+  const taskId = confirmedIn(confirmation);
   const first = results.values().find((event) => event.code === 'quorum.recovered' || event.code === 'quorum.forced');
   if (taskId !== null && first !== undefined && first.fields.taskId !== taskId)
     throw new RegentError('REGENT_NOT_DONE', `another recovery took precedence, so ${taskId} was not used: ${first.sentence}`, {

@@ -7,6 +7,7 @@ import { etcdAttacks } from '../attacks/etcd.ts';
 import { limitTests } from '../attacks/limits.ts';
 import { loginTests } from '../attacks/logins-cluster.ts';
 import { networkAttacks } from '../attacks/network.ts';
+import { powerCutTests } from '../rig/lifecycle/power-cut.ts';
 import { hostDatabaseTests } from '../rig/operations/databases.ts';
 import { dataFolderTests } from '../rig/operations/data-folders.ts';
 import { egressTests } from '../rig/operations/egress.ts';
@@ -39,6 +40,7 @@ journey('the local journey', () => {
   step('local/egress', egressTests, useCluster);
   step('local/data', dataFolderTests, useCluster);
   step('local/quorum-loss', quorumLossTests, useCluster);
+  step('local/power-cut', powerCutTests, useCluster);
   // These attacks need the notebooks on the share, so they precede the restore into a folder.
   step('local/host-attacks', containerAttacks, useCluster);
   step('local/backup', backupTests, useCluster);

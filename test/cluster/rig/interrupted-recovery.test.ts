@@ -33,7 +33,9 @@ async function bootstrapWith(script: string) {
   const { pid } = await readStatusOf(name);
   await succeeds(docker('kill', ...killed));
   // The bootstrap waits for all three, so the first two are changed before their etcd starts.
-  const change = String.raw`cd /usr/bin; mv etcd etcd-real; printf '#!/bin/sh\n%s\n' '${script}' > etcd; chmod 755 etcd`;
+  // Only the member is started without arguments. The etcd that replays a dead member's log must still work.
+  const lines = `'#!/bin/sh' '[ $# = 0 ] || exec /usr/bin/etcd-real "$@"' '${script}'`;
+  const change = String.raw`cd /usr/bin; mv etcd etcd-real; printf '%s\n' ${lines} > etcd; chmod 755 etcd`;
   const started: string[] = [];
   while (started.length < 3) {
     const isNew = (id: string): boolean => id !== '' && ![...killed, ...started].includes(id);

@@ -681,7 +681,7 @@ export const mutants: readonly Mutant[] = [
     'etcd/membership',
     'survivors-assumed-empty',
     'the survivors of a first election that the daemon missed are killed',
-    'seen.taskId === taskId && isEmpty(seen)',
+    "seen.taskId === taskId && roleOf(seen) === 'empty'",
     'seen.taskId === taskId',
   ),
   machine(

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { faultNamed } from '../../../src/sim/faults.ts';
 import { inject } from '../../../src/sim/faults/fault.ts';
+import { readQuorumLoss } from '../../../src/sim/operator.ts';
 import { Random } from '../../../src/sim/random.ts';
 import { SimWorld } from '../../../src/sim/world.ts';
 
@@ -80,6 +81,63 @@ test('no cluster is formed while an old member may be alive; that member is repo
     world.network.healAll();
     world.reconsider();
     await becomesHealthy(world, 60_000, seed);
+    world.end();
+  }
+});
+
+/** A cluster whose last write is in no snapshot, and is missing from one member's log. */
+async function worldWithLaggingMember(seed: number, size = 3) {
+  const world = new SimWorld({ seed, size, agents: size, onQuorumLoss: 'auto' });
+  world.etcdClients.leave();
+  world.startDaemon();
+  assert.ok(await world.run(60_000, () => world.isHealthy()));
+  await world.run(5_000);
+  const lagging = new Random(seed).pick(world.containers.living.filter(({ taskId }) => taskId !== world.leader)).taskId;
+  world.etcd.step(world.leader, 'early', () => 'kept');
+  await world.run(500);
+  world.etcd.lagging.add(lagging);
+  world.etcd.step(world.leader, 'late', () => 'kept');
+  return { world, lagging };
+}
+
+const keysOf = (world: SimWorld): string[] => [...world.truth().keys.keys()];
+
+for (const fault of ['kill-all', 'power-loss'])
+  test(`${fault}: the members' logs keep every acknowledged write, and are deleted afterwards`, async () => {
+    for (const seed of seeds.slice(0, 4)) {
+      const { world } = await worldWithLaggingMember(seed, seed === 4 ? 5 : 3);
+      inject(faultNamed(fault), world, new Random(seed));
+      await becomesHealthy(world, 60_000, seed);
+      assert.deepEqual([keysOf(world), world.containers.deadMembers.size], [['early', 'late'], 0], logOf(world));
+      world.end();
+    }
+  });
+
+test("without a majority's logs, no cluster forms until an operator confirms", async () => {
+  const { world, lagging } = await worldWithLaggingMember(1);
+  inject(faultNamed('kill-all'), world, new Random(1));
+  for (const taskId of world.containers.deadMembers.keys()) if (taskId !== lagging) world.containers.deadMembers.delete(taskId);
+  await world.run(90_000);
+  assert.equal(world.truth(), null);
+  assert.partialDeepStrictEqual(readQuorumLoss(world), { survivor: lagging });
+  world.daemons.order(world.daemonPlace, { type: 'etcd.recover', taskId: null, shown: { survivor: null, possiblyAhead: [] } });
+  await world.run(10_000);
+  assert.equal(world.truth(), null, 'another plan was confirmed');
+  world.recover();
+  await becomesHealthy(world, 60_000, 1);
+  assert.deepEqual([keysOf(world), world.eventsOf('etcd.logs_missing').length], [['early'], 1]);
+  world.end();
+});
+
+test('a second power loss at any time of the next start loses nothing', async () => {
+  for (let afterMs = 0; afterMs <= 9_000; afterMs += 300) {
+    const { world } = await worldWithLaggingMember(1);
+    inject(faultNamed('kill-all'), world, new Random(1));
+    await world.run(afterMs);
+    inject(faultNamed('power-loss'), world, new Random(afterMs));
+    await world.run(10_000);
+    assert.ok(await world.run(90_000, () => world.isHealthy()), `after ${afterMs} ms\n${logOf(world)}`);
+    assert.deepEqual(keysOf(world), ['early', 'late']);
     world.end();
   }
 });

@@ -55,6 +55,7 @@ const maxBurstFaults = 30;
 const quorumFaults = [
   'kill-majority',
   'crash-survivor',
+  'power-loss',
   'lag-member',
   'restart-lagging-survivors',
   'interrupt-recovery',

@@ -36,7 +36,7 @@ for (const survivors of [1, 0])
     for (const { taskId } of world.containers.living.slice(survivors)) world.kill(taskId);
     assert.ok(await world.run(60_000, () => world.isHealthy()));
     await world.run(soonMs);
-    assert.equal(world.containers.snapshots.length, before + 1);
+    assert.equal(world.containers.snapshots.length, before + world.eventsOf('etcd.log_saved').length + 1);
     world.end();
   });
 
@@ -44,7 +44,8 @@ for (const changesDaemon of [false, true])
   test(`no snapshot is taken until a late initial member has chosen its own${changesDaemon ? ', even by a new daemon' : ''}`, async () => {
     const world = await healthyWorld();
     const { containers } = world;
-    const before = containers.snapshots.length;
+    // One more is the saved log of a dead member.
+    const before = containers.snapshots.length + 1;
     const old = new Set(containers.living.map(({ taskId }) => taskId));
     const fresh = () => containers.living.filter(({ taskId }) => !old.has(taskId));
     for (const taskId of old) world.kill(taskId);

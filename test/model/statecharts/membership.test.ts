@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { isDeepStrictEqual } from 'node:util';
 import { eventKey } from '../../../src/domain/events/catalog.ts';
 import { nextMembershipStep, peerUrlOf, type ListedMember, type MembershipStep, type WantedMember } from '../../../src/domain/etcd/membership.ts';
+import type { SeedPlan } from '../../../src/domain/etcd/seed-plan.ts';
 import { limits } from '../../../src/machines/shared/limits.ts';
 import { membershipMachine } from '../../../src/machines/etcd/membership.machine.ts';
 import { describeStatechart, eventsOf } from './statechart.ts';
@@ -43,12 +44,23 @@ const lists: readonly (readonly ListedMember[])[] = [
   [member('a'), member('b'), member('d', { isLearner: true })],
   [member('a'), member('b'), member('d')],
 ];
-const surveyOf = (seen: object) => ({ hasQuorum: false, chosen: null, sightings: ['a', 'b', 'c'].map((taskId) => ({ taskId, ...seen })) });
+const surveyOf = (seen: object) => ({ hasQuorum: false, chosen: null, sightings: ['a', 'b', 'c', 'd'].map((taskId) => ({ taskId, ...seen })) });
 /** The members have never had a leader, or their etcd has not started yet. */
 const emptySurveys = [surveyOf({ view: { hasJoined: false, members: [] }, local: 'present' }), surveyOf({ local: 'absent' })];
 const surveys = [...emptySurveys, surveyOf({ view: { hasJoined: true, members: [] } }), surveyOf({ local: 'present' }), surveyOf({})];
 
+const logOf = (taskId: string) => ({ taskId, memberId: taskId, clusterId: 'old', term: 2, index: 9, voters: ['x', 'y', 'z'], revision: '5' });
+/** The containers find no log, one of three, or a majority. */
+const logSurveys = ['', 'x', 'xy'].map((dead) => ({
+  hosts: ['a', 'b', 'c'].map((readerId) => ({ readerId, logs: dead.split('').map(logOf) })),
+  usage: 'used',
+}));
+
 interface Context {
+  seed: SeedPlan | null;
+  unconfirmedSeed: SeedPlan | null;
+  confirmation: object | null;
+  logFailures: object;
   formed: boolean;
   wanted: readonly WantedMember[];
   initialMembers: readonly WantedMember[];
@@ -60,8 +72,8 @@ const changes = ['addLearner', 'promoteMember', 'removeMember'];
 
 describeStatechart(membershipMachine, {
   inputs: [
-    { size: 3, formed: false },
-    { size: 3, formed: true },
+    { size: 3, formed: false, policy: 'auto' },
+    { size: 3, formed: true, policy: 'auto' },
   ],
   events: () => [
     ...wantedSets.flatMap((wanted) =>
@@ -74,15 +86,19 @@ describeStatechart(membershipMachine, {
       })),
     ),
     { type: 'members.dead' },
+    { type: 'etcd.recover', taskId: null, shown: { survivor: 'x', possiblyAhead: [] } },
   ],
   answers: {
     surveyMembers: () => surveys,
+    surveyLogs: () => [...logSurveys, { hosts: [{ readerId: 'a', logs: [], failure: 'the share does not respond' }], usage: 'used' }],
+    saveLog: () => [undefined],
     listMembers: () => lists,
     addLearner: () => [undefined],
     promoteMember: () => [undefined],
     removeMember: () => [undefined],
   },
-  shape: ({ formed, wanted, initialMembers, listed, step }: Context) => [
+  shape: ({ formed, wanted, initialMembers, listed, step, seed, unconfirmedSeed, confirmation, logFailures }: Context) => [
+    [seed?.source?.taskId, seed?.needsConfirmation, unconfirmedSeed !== null, confirmation !== null, Object.keys(logFailures)],
     formed,
     wanted,
     listed.length > 0 ? [] : initialMembers.map(({ taskId }) => taskId),
@@ -102,6 +118,14 @@ describeStatechart(membershipMachine, {
   alike: { size: 'it is given at the start and stays', endpoints: 'the model derives them from `wanted`' },
   rests: ['forming.awaitingInitialMembers', 'forming.bootstrapping', 'awaitingContainer'],
   laws: {
+    'bootstraps only after it has saved the chosen log, and without a majority of the logs only as an operator has confirmed': () => (step) => {
+      const { seed, confirmation } = step.to.context as Context;
+      if (step.started.some(({ slot }) => slot === 'saveLog') && seed?.risk !== null) assert.ok(confirmation !== null && seed?.source?.taskId === 'x');
+      if (!step.told.some(({ type }) => type === 'membership.bootstrap')) return;
+      const isSaved = step.answered?.slot === 'saveLog' && step.answered.state === 'done';
+      const hasNoLogs = step.move?.kind === 'answer' && isDeepStrictEqual(step.move.output, logSurveys[0]);
+      assert.ok(isSaved || hasNoLogs || (step.to.context as Context).wanted.some(({ started }) => started));
+    },
     'makes one change at a time, each from a fresh member list': () => {
       let isListed = false;
       return ({ started, answered }, run) => {
@@ -118,7 +142,7 @@ describeStatechart(membershipMachine, {
     'makes exactly the change that is planned for the listed and the wanted members': () => {
       let wanted: readonly WantedMember[] = [];
       return ({ move, answered, started, told }) => {
-        if (move?.kind === 'event') wanted = (move.event['wanted'] as readonly WantedMember[] | undefined) ?? [];
+        if (move?.kind === 'event' && move.event.type !== 'etcd.recover') wanted = (move.event['wanted'] as readonly WantedMember[] | undefined) ?? [];
         if (move?.kind !== 'answer' || answered?.slot !== 'listMembers') return;
         const step = nextMembershipStep(move.output as readonly ListedMember[], wanted);
         const [change] = started;
@@ -219,7 +243,7 @@ describeStatechart(membershipMachine, {
         if (step.to.matches('complete') && !step.from.matches('complete')) said = [];
         if (step.move?.kind === 'event' && step.move.event.type === 'members.dead') said = [];
         for (const event of eventsOf(step)) {
-          if (event.code === 'etcd.bootstrapping') continue;
+          if (!event.code.startsWith('member.')) continue;
           assert.ok(!said.slice(-4).includes(eventKey(event)), `${eventKey(event)} is reported again`);
           said.push(eventKey(event));
         }

@@ -116,9 +116,9 @@ async function recoverFromSecond(result: RegentEvent): Promise<string> {
 test('--yes prints its plan, and confirms only that one', async () => {
   using folder = mkdtempDisposableSync(join(tmpdir(), 'regent-recover-'));
   const socket = join(folder.path, 'socket');
-  const orders: unknown[] = [];
-  await using server = createServer(async (request, response) => {
-    if (request.method === 'POST') orders.push(await json(request));
+  const orders: Promise<unknown>[] = [];
+  await using server = createServer((request, response) => {
+    if (request.method === 'POST') orders.push(json(request));
     const status = { ...lostStatus, ...(orders.length === 0 ? { quorumLoss: withSurvivor } : { state: 'serving.membership.whole' }) };
     response.end(JSON.stringify(request.method === 'GET' ? status : { isTaken: true }));
   });
@@ -126,7 +126,7 @@ test('--yes prints its plan, and confirms only that one', async () => {
   let text = '';
   await recover({ socket, yes: true }, { err: (part) => (text += part), out: () => undefined } as Output);
   assert.ok(text.startsWith(await dryRun(withSurvivor)));
-  assert.deepEqual(orders, [{ type: 'etcd.recover', taskId: null, shown: { survivor: 'task-1', possiblyAhead: [] } }]);
+  assert.deepEqual(await Promise.all(orders), [{ type: 'etcd.recover', taskId: null, shown: { survivor: 'task-1', possiblyAhead: [] } }]);
 });
 
 test('--from fails if another command or the policy has recovered etcd from a different survivor', async () => {

@@ -5,6 +5,7 @@ import { RegentError } from '../../../domain/errors.ts';
 import { createEtcdJsonClient } from '../../../adapters/clients/etcd-json.ts';
 import { clusterPaths, servicesFolder, type LocalCluster } from '../description.ts';
 import { partStates } from './part-states.ts';
+import { clusterPids } from '../host/cgroups.ts';
 import { daemonServices, serviceNames, servicePid } from '../host/services.ts';
 import { shareOf } from '../share/share.ts';
 import { storageProblems } from '../share/storage-health.ts';
@@ -91,6 +92,10 @@ export function problemsOf(
 }
 
 async function explainNoDaemon({ name, infraEtcd }: LocalCluster, services: string): Promise<RegentError> {
+  if (clusterPids(name).length === 0)
+    return new RegentError('REGENT_NO_DAEMON', `all processes of ${name} have stopped`, {
+      next: `Run ${hint('up', name)} to start it again with its files and etcd keys.`,
+    });
   const etcd = createEtcdJsonClient(infraEtcd, pingMs);
   if (!(await succeeds(etcd.get('/regent')))) {
     return new RegentError('REGENT_NO_DAEMON', `the daemon and the infra etcd of ${name} are not responding`, {

@@ -13,6 +13,7 @@ import type { LocalAgent, LocalCluster } from '../description.ts';
 import type { Journal } from '../host/journal.ts';
 import { isMountPoint } from '../host/mounts.ts';
 import { createNotebookMountPoint } from '../notebook-dir/mount.ts';
+import { memberDataMountOf, mountMemberData } from './member-data.ts';
 
 export interface AgentFolders {
   readonly glusterState: string;
@@ -116,18 +117,20 @@ export async function createAgentFolders(cluster: LocalCluster, journal: Journal
     createNotebookMountPoint(cluster, agent);
     // Containers bind this folder. It needs shared propagation, so that they see the share again after a remount.
     if (!isMountPoint(agent.storageDir)) {
+      mkdirSync(memberDataMountOf(agent), { recursive: true });
       journal.note({ kind: 'mount', path: agent.storageDir });
       // The folder itself is read-only: a container's root is the host's root, and could otherwise fill or misuse it.
       await command('mount', ['-o', 'bind,ro,nosuid,nodev', agent.storageDir, agent.storageDir]);
     }
     await command('mount', ['--make-shared', agent.storageDir]);
+    await mountMemberData(cluster, agent);
   }
 }
 
 /** Describes the required mounts that are missing. Changes nothing. */
 export function missingMounts(cluster: LocalCluster): readonly string[] {
   return cluster.agents.flatMap((agent) => [
-    ...(isMountPoint(agent.storageDir) ? [] : [`the mount ${agent.storageDir}`]),
+    ...[agent.storageDir, memberDataMountOf(agent)].flatMap((path) => (isMountPoint(path) ? [] : `the mount ${path}`)).slice(0, 1),
     ...(cluster.mesos === 'external' && !isMountPoint(join(cluster.runDir, 'agents', agent.name, 'mesos-namespace'))
       ? [`the mount of ${agent.name}'s Mesos namespace`]
       : []),

@@ -24,8 +24,14 @@ export async function awaitHealthy(cluster: LocalCluster, progress: Progress): P
     if (sentence !== undefined) progress.detail(withoutAdvice(sentence));
     return status;
   };
-  const last = await pollStartup(cluster, probe, (status) => status !== null && isOperational(status), healthyTimeoutMs, statusIntervalMs);
+  const isSettled = (status: ClusterStatus | null): boolean =>
+    status !== null && (isOperational(status) || status.quorumLoss?.logRisk !== undefined);
+  const last = await pollStartup(cluster, probe, isSettled, healthyTimeoutMs, statusIntervalMs);
   if (last !== null && isOperational(last)) return last;
+  if (last?.quorumLoss?.logRisk !== undefined)
+    throw new RegentError('REGENT_NOT_WHOLE', `etcd may lose its latest writes, because ${last.quorumLoss.logRisk}`, {
+      next: `Regent keeps trying. To start without them, run ${hint('recover', cluster.name)}.`,
+    });
   throw new RegentError(
     'REGENT_NOT_WHOLE',
     `the cluster is not healthy after ${Math.round((performance.now() - beganMs) / 1000)} s: ` +

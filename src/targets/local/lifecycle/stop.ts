@@ -18,6 +18,8 @@ import { markFrameworkRemoved } from '../control-plane/stale-records.ts';
 import { requestInfraEtcdCheck } from '../control-plane/infra-etcd-snapshot.ts';
 import { upkeepLockWaitMs, withLock } from '../../../util/lock.ts';
 import { blockReplication, containerPids, unblockReplication } from '../final-snapshot/replication-block.ts';
+import { memberDataFolder } from '../agents/member-data.ts';
+import { removeFolder } from '../host/mounts.ts';
 import { isRunning } from '../host/services.ts';
 import { sharePath } from '../share/choice.ts';
 import { keyPath, readConfig } from '../access/cluster-files.ts';
@@ -61,7 +63,10 @@ export async function stopCluster(
     const snapshot = hasKeys && !purge ? await saveKeys(cluster, force || isShutdown, output) : null;
     if (cluster !== null) await phase('daemon and its framework', () => stopFramework(cluster, force || isShutdown));
     if (purge) await uninstallBootService(name);
-    return { ...(await removeClusterLocked(name, { purge, phase, forgetStore })), snapshot };
+    const removal = await removeClusterLocked(name, { purge, phase, forgetStore });
+    // Without the final snapshot, the next start needs the members' logs.
+    if (snapshot !== null) await removeFolder(memberDataFolder(clusterPaths(name).state));
+    return { ...removal, snapshot };
   });
   if (!isShutdown) await alignBootService(name, 'stop');
   return stopped;
@@ -85,7 +90,7 @@ async function saveKeys(cluster: LocalCluster, force: boolean, output: Output): 
   } catch (cause) {
     const problem = `cannot save all etcd keys of ${cluster.name}: ${errorMessageOf(cause)}`;
     if (force) {
-      warn(output, `${problem}. Changes since the newest snapshot are lost.`);
+      warn(output, `${problem}. The next start recovers them from the members' logs, if it can.`);
       return null;
     }
     await unblockReplication(cluster.name);
@@ -94,7 +99,7 @@ async function saveKeys(cluster: LocalCluster, force: boolean, output: Output): 
       cause,
       next:
         'The cluster is still running. Fix the cause and try again, ' +
-        `or run ${hint('down --force', cluster.name)} and lose the changes since the newest snapshot.`,
+        `or run ${hint('down --force', cluster.name)} and risk the changes since the newest snapshot.`,
     });
   }
 }

@@ -3,6 +3,7 @@ import { RegentError } from '../../../domain/errors.ts';
 import { hint } from '../../../domain/hint.ts';
 import { isActive } from '../../../domain/changes/rollout.ts';
 import { parseListen, type Settings } from '../../../domain/settings.ts';
+import { mountMemberData } from '../agents/member-data.ts';
 import { isBootServiceInstalled, writeBootService } from '../lifecycle/boot-service.ts';
 import { addControlPlaneServices, awaitControlPlane } from '../control-plane/control-plane.ts';
 import { servicesFolder, writeDescription, type LocalCluster } from '../description.ts';
@@ -121,6 +122,7 @@ function upgradeSteps(cluster: LocalCluster, record: UpgradeRecord, start: Start
   return {
     async prepare() {
       wanted = await prepareUpgrade(cluster, start, output);
+      await whileUp(name, () => Promise.all(cluster.agents.map((agent) => mountMemberData(cluster, agent))));
       upgraded = { ...cluster, calicoBinDir: wanted.calicoBinDir, image: wanted.imageTag };
       // An unfinished upgrade that this one supersedes may have left a rollout to another image running.
       const rollout = readUpgradeRecord(name) && (await readStatus(socketPath(name)))?.rollout;

@@ -41,7 +41,7 @@ export function etcdDataTests(): void {
     assert.ok((await put('after', 'x')) > revision);
   });
 
-  test('after a power loss and a reboot, up has the files, the URL and the newest snapshot, and "former" the same keys', async () => {
+  test('after a power loss and a reboot, up has the files, the URL and every key, and "former" the same keys', async () => {
     await asRoot('etcdctl del kept');
     await regent('recover', '--snapshot', 'former', '--yes');
     const revision = await put('unsaved', 'x');
@@ -53,9 +53,9 @@ export function etcdDataTests(): void {
     assert.match(report, /restored from the snapshot .* \(\d+ (s|min) old\)/);
     assert.ok(report.includes(url), report);
     assert.equal(await asUser('cat /shared/notebooks/power-loss.txt'), 'kept');
-    assert.equal(await read('kept'), 'before-down');
+    assert.deepEqual([await read('kept'), await read('unsaved')], ['before-down', 'x']);
     await regent('recover', '--snapshot', 'former', '--yes');
-    assert.equal(await read('kept'), 'before-down');
+    assert.deepEqual([await read('kept'), await read('unsaved')], ['before-down', 'x']);
     assert.ok((await put('after', 'x')) > revision);
   });
 

@@ -2,6 +2,7 @@
 
 import http.client
 import json
+import os
 import subprocess
 import time
 from collections.abc import Callable, Generator
@@ -99,7 +100,9 @@ def private_etcd(data_dir: Path, *flags: str) -> Generator[Client]:
     # An orphan would keep the lock on the data folder.
     command = ["setpriv", "--pdeathsig=KILL", "etcd", f"--data-dir={data_dir}", *sockets, *quick, *flags]
     server = subprocess.Popen(command, cwd=data_dir.parent, env={}, stdout=subprocess.DEVNULL)
-    client = Client(str(data_dir.parent / "client:0"))
+    # The path of a socket has at most 107 bytes.
+    folder = os.open(data_dir.parent, os.O_DIRECTORY)
+    client = Client(f"/proc/self/fd/{folder}/client:0")
 
     def probe() -> None:
         if server.poll() is not None:
@@ -112,3 +115,4 @@ def private_etcd(data_dir: Path, *flags: str) -> Generator[Client]:
     finally:
         server.terminate()
         server.wait()
+        os.close(folder)

@@ -20,12 +20,10 @@ from pathlib import Path
 import regent_snapshot
 
 from .client import Json, private_etcd, retry
+from .folders import MEMBER, OWN, SURVIVOR
 from .wal import Log
 
-MEMBER = Path("/var/lib/etcd/member")
-SCRATCH = Path("/var/lib/etcd-seed")
-# etcd's `run` script moves the member here. While it exists, the recovery is unfinished.
-SURVIVOR = Path("/var/lib/etcd-survivor/data")
+SCRATCH = OWN / "etcd-seed"
 SURVIVOR_REVISION = Path("/run/regent/survivor-revision")
 REPORT = Path("/run/regent/etcd-seed.json")
 SHARE_TIMEOUT_S = 12

@@ -12,6 +12,7 @@ cluster's key for that comes on standard input.
 """
 
 import calendar
+import contextlib
 import hmac
 import json
 import os
@@ -103,6 +104,10 @@ def copy(source, target, key):
 def save(folder, key, scratch, cluster, mark=""):
     taken = os.path.join(scratch, "taken")
     subprocess.run(["etcdctl", "snapshot", "save", taken], check=True, capture_output=True)
+    store(folder, key, taken, cluster, mark)
+
+
+def store(folder, key, taken, cluster, mark=""):
     # Reads it whole, and compares the hash that etcd has put at its end.
     status = subprocess.run(["etcdutl", "snapshot", "status", taken, "-w", "json"], check=True, capture_output=True)
     revision = json.loads(status.stdout)["revision"]
@@ -113,6 +118,12 @@ def save(folder, key, scratch, cluster, mark=""):
     after = [calendar.timegm(time.strptime(each["file"][:15], TAKEN)) + 1 for each in kept(folder, cluster)[:1]]
     name = f"{time.strftime(TAKEN, time.gmtime(max([time.time(), *after])))}Z-r{revision}-{cluster}-{code}{mark}.db"
     os.rename(unfinished, name, src_dir_fd=folder, dst_dir_fd=folder)
+    # The members' logs may be deleted next. GlusterFS commits a rename only with the file, and other file systems with the folder.
+    with open(name, "rb", opener=within(folder, os.O_NOFOLLOW)) as renamed:
+        os.fsync(renamed.fileno())
+    # Some network file systems refuse this.
+    with contextlib.suppress(OSError):
+        os.fsync(folder)
 
 
 def prune(folder, keep, cluster):
