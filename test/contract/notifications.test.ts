@@ -120,7 +120,7 @@ test('a webhook needs a trusted certificate, takes a login, and can be reached t
   assert.deepEqual(logins, [`Basic ${btoa('u:p')}`]);
 });
 
-test('a password goes to another host only over verified TLS, and a relay needs none', async () => {
+test('a password goes to another host only over verified TLS', async () => {
   for (const secure of [false, true]) {
     using smtp = await startMailServer({ ...tls, secure }, '127.0.0.2');
     assert.match(await reasonOf({ mail: smtp.config }), /certificate/);
@@ -129,7 +129,6 @@ test('a password goes to another host only over verified TLS, and a relay needs 
   }
   using plain = await startMailServer({ disabledCommands: ['STARTTLS'], allowInsecureAuth: true, authOptional: true }, '127.0.0.2');
   assert.match(await reasonOf({ mail: plain.config }), /STARTTLS/);
-  assert.equal(await reasonOf({ mail: { ...plain.config, user: undefined, password: undefined } }), 'sent');
 });
 
 test("a mail server's rejection differs from its outage", async () => {
@@ -171,13 +170,26 @@ test('an invalid file is refused without quoting it', async () => {
     [`${mail}---\nwebhook: hunter22`, /line 4 starts a second document/],
     [`${mail}  password: *hunter22`, /starts with \*/],
     ['mail: {server: "smtp://a:hunter22@example.org"}', /only a host and a port/],
+    ['mail: {server: "smtp+insecure://example.org", user: a, password: hunter22}', /a login needs smtp:\/\/ or smtps:/],
   ] as const)
     await assert.rejects(parseNotifyConfig(text), ({ message }: Error) => expected.test(message) && !message.includes('hunter22'), text);
 });
 
-test('a relay without a login may have a self-signed certificate', async () => {
-  using relay = await startMailServer({ authOptional: true }, '127.0.0.2');
-  assert.equal(await reasonOf({ mail: { ...relay.config, user: undefined, password: undefined } }), 'sent');
+test('mail without a login goes to another host only over verified TLS, unless the URL says otherwise', async () => {
+  const withoutLogin = { user: undefined, password: undefined };
+  for (const options of [{}, { disabledCommands: ['STARTTLS'] }]) {
+    using relay = await startMailServer({ ...options, authOptional: true }, '127.0.0.2');
+    const mail = { ...relay.config, ...withoutLogin };
+    assert.match(await reasonOf({ mail }), /(certificate|STARTTLS).*smtp\+insecure:/);
+    assert.deepEqual(relay.mails, []);
+    assert.equal(await reasonOf({ mail: { ...mail, server: mail.server.replace('smtp', 'smtp+insecure') } }), 'sent');
+    using local = await startMailServer({ ...options, authOptional: true });
+    assert.equal(await reasonOf({ mail: { ...local.config, ...withoutLogin } }), 'sent');
+  }
+  using trusted = await startMailServer({ ...tls, authOptional: true }, '127.0.0.2');
+  assert.equal(await reasonOf({ mail: { ...trusted.config, ...withoutLogin }, ca }), 'sent');
+  using misnamed = await startMailServer({ ...tls, authOptional: true }, '127.0.0.3');
+  assert.match(await reasonOf({ mail: { ...misnamed.config, ...withoutLogin }, ca }), /does not match certificate/);
 });
 
 test("webhooks use the site's proxy, except for its exceptions and loopback", async () => {

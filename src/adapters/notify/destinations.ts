@@ -49,6 +49,8 @@ const maxDestinations = 20;
 const maxFileBytes = 1024 ** 2;
 
 export const hostOf = ({ hostname }: URL): string => hostname.replaceAll(/[[\]]/g, '');
+/** With this scheme, mail may go in plain text, or to any certificate. */
+export const insecureSmtp = 'smtp+insecure:';
 export const isLocalHost = (host: string): boolean => ['localhost', '127.0.0.1', '::1'].includes(host);
 
 function refuse(problem: string, next = 'docs/operations/notifications.md describes the file.'): never {
@@ -73,7 +75,7 @@ export async function readNotifyConfig(file: string, site?: SiteProxy): Promise<
  */
 export async function parseNotifyConfig(text: string, site: SiteProxy = {}): Promise<NotifyConfig> {
   const top = fieldsOf(await parseSecretYaml(text, refuse), 'the file', ['webhook', 'mail', 'jupyter-url', 'proxy', 'ca']);
-  const optionalUrl = (key: 'proxy' | 'jupyter-url'): URL | undefined => (key in top ? urlOf(top[key], key, 'http') : undefined);
+  const optionalUrl = (key: 'proxy' | 'jupyter-url'): URL | undefined => (key in top ? urlOf(top[key], key) : undefined);
   const proxy = optionalUrl('proxy');
   const ca = top.ca === undefined ? undefined : textOf(top.ca, 'ca');
   if (ca !== undefined && attempt(() => new X509Certificate(ca)) === null) refuse('ca must be the text of PEM certificates');
@@ -104,7 +106,7 @@ export async function parseNotifyConfig(text: string, site: SiteProxy = {}): Pro
 
 function webhookOf(entry: unknown, ownProxy: URL | undefined, { egressProxy, egressNoProxy = [] }: SiteProxy): Webhook {
   const given = fieldsOf(isRecord(entry) ? entry : { url: entry }, 'webhook', ['url', 'format']);
-  const url = urlOf(given.url, 'webhook', 'http');
+  const url = urlOf(given.url, 'webhook');
   const format = given.format === undefined ? formatOf(url) : namedFormats.find((name) => name === given.format);
   if (format === undefined) refuse(`a webhook's format must be one of ${namedFormats.join(', ')}`);
   const host = hostOf(url);
@@ -115,10 +117,11 @@ function webhookOf(entry: unknown, ownProxy: URL | undefined, { egressProxy, egr
 
 function mailSettingsOf(value: unknown): { account: Omit<Mailbox, 'to'>; recipients: readonly string[]; reportDomains: readonly string[] } {
   const mail = fieldsOf(value, 'mail', ['server', 'user', 'password', 'from', 'to', 'helo', 'report-domains']);
-  const server = urlOf(mail.server, 'mail.server', 'smtp');
-  if (!/^smtps?:\/\/[^@/?#]+\/?$/.test(server.href))
+  const server = urlOf(mail.server, 'mail.server', ['smtp:', 'smtps:', insecureSmtp]);
+  if (!/^[\w+]+:\/\/[^@/?#]+\/?$/.test(server.href))
     refuse('mail.server takes only a host and a port; a login goes into user and password');
   const hasLogin = 'user' in mail || 'password' in mail;
+  if (hasLogin && server.protocol === insecureSmtp) refuse('a login needs smtp:// or smtps:// in mail.server');
   const login = hasLogin ? { user: textOf(mail.user, 'mail.user'), pass: textOf(mail.password, 'mail.password') } : undefined;
   const from = addressOf(mail.from, 'mail.from');
   const helo = 'helo' in mail ? nameOf(mail.helo, 'mail.helo') : undefined;
@@ -148,10 +151,11 @@ function fieldsOf<const Key extends string>(value: unknown, name: string, keys: 
 const textOf = (value: unknown, key: string): string =>
   typeof value === 'string' && value !== '' ? value : refuse(`${key} needs a value`);
 
-function urlOf(value: unknown, key: string, scheme: string): URL {
+function urlOf(value: unknown, key: string, schemes: readonly string[] = ['http:', 'https:']): URL {
   const text = textOf(value, key);
-  const url = new RegExp(`^${scheme}s?://\\S+$`, 'i').test(text) ? URL.parse(text) : null;
-  return url ?? refuse(`${key} must be one URL that starts with ${scheme}:// or ${scheme}s://`);
+  const url = /^[\w+]+:\/\/\S+$/.test(text) ? URL.parse(text) : null;
+  if (url !== null && schemes.includes(url.protocol)) return url;
+  return refuse(`${key} must be one URL that starts with ${schemes.map((scheme) => `${scheme}//`).join(' or ')}`);
 }
 
 const addressOf = (value: unknown, key: string): string =>

@@ -16,7 +16,7 @@ import { bodies } from '../../domain/notifications/chat-formats.ts';
 import type { SendFailure } from '../../domain/notifications/outbox.ts';
 import { mailOf, type Letter } from '../../domain/notifications/render.ts';
 import { withTimeout } from '../../util/wait.ts';
-import { hostOf, isLocalHost, type Destination, type Mailbox, type Webhook } from './destinations.ts';
+import { hostOf, insecureSmtp, isLocalHost, type Destination, type Mailbox, type Webhook } from './destinations.ts';
 
 const fallbackConnectMs = 10_000;
 
@@ -47,8 +47,9 @@ export async function send({ target, ca }: Destination, letter: Letter, timeoutM
   } catch (error) {
     const { code, command, responseCode = 0 } = error as SmtpError;
     const reason = (errorMessageOf(error) || String(code)).replaceAll(/\p{Cc}+/gu, ' ').slice(0, 300);
+    const lacksTls = 'server' in target && target.login === undefined && (code === 'ETLS' || /certificate/.test(reason));
     return {
-      reason,
+      reason: lacksTls ? `${reason} (give the server's CA in ca, or allow plain text with ${insecureSmtp}//)` : reason,
       isRejected: code === 'EMESSAGE' && responseCode >= 500,
       isAddressRejected: command === 'RCPT TO' && responseCode >= 500,
     };
@@ -149,14 +150,18 @@ interface Link {
   readonly secure: boolean;
 }
 
-async function submit(link: Link, { login, from, helo, to }: Mailbox, letter: Letter, secureContext: SecureContext): Promise<'sent'> {
+async function submit(
+  link: Link,
+  { server, login, from, helo, to }: Mailbox,
+  letter: Letter,
+  secureContext: SecureContext,
+): Promise<'sent'> {
   // A host's own mail server usually has a self-signed certificate.
-  const isLocal = isLocalHost(link.host);
-  // Where plain text is allowed, refusing a relay's certificate would protect nothing.
-  const tls = { secureContext, rejectUnauthorized: !isLocal && (link.secure || login !== undefined) };
+  const isVerified = !isLocalHost(link.host) && server.protocol !== insecureSmtp;
+  const tls = { secureContext, rejectUnauthorized: isVerified };
   const name = domainToASCII(helo ?? greetingOf(hostname(), from));
   const { attachment: file } = letter;
-  await createTransport({ ...link, name, tls, ...(login && { auth: login, requireTLS: !isLocal }) }).sendMail({
+  await createTransport({ ...link, name, tls, requireTLS: isVerified, ...(login && { auth: login }) }).sendMail({
     ...mailOf(letter),
     attachments: file && [
       { filename: file.filename, contentType: 'text/html; charset=utf-8', content: Readable.from(decode(file.base64)) },
