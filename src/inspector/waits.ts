@@ -69,8 +69,8 @@ function waitsIn(subject: string, snapshot: Labelled | undefined, reason = ''): 
 
 function formatWaits(waits: readonly Wait[]): string {
   const [{ waitsFor, reason, operator } = { waitsFor: '', reason: '', operator: '' }] = waits;
-  const subjects = waits.map(({ subject }) => subject).join(', ');
-  const wait = `${waits.length === 1 ? '' : 'each of '}${subjects} waits for ${waitsFor}${reason === '' ? '' : ` (${reason})`}.`;
+  const subjects = new Intl.ListFormat('en-GB').format(waits.map(({ subject }) => subject));
+  const wait = `${subjects} ${waits.length === 1 ? 'waits' : 'wait'} for ${waitsFor}${reason === '' ? '' : ` (${reason})`}.`;
   return operator === '' ? wait : `${wait} ${operator}`;
 }
 

@@ -103,6 +103,25 @@ describe('admission by Calico', { skip: canRun ? false : "needs root and the cac
     await admission.stop();
   });
 
+  test("a site's Deny for other namespaces, service accounts, host endpoints or IPv6 locks no daemon out", async (context) => {
+    const ingress = [{ action: 'Deny' }] as const;
+    const unrelated: readonly PolicySpec[] = [
+      { namespaceSelector: "team == 'payments'", ingress },
+      { serviceAccountSelector: 'all()', ingress },
+      { preDNAT: true, ingress },
+      { ingress: [{ action: 'Deny', ipVersion: 6 }] },
+    ];
+    for (const [k, spec] of unrelated.entries())
+      await storePolicy(replay.etcd, `site-${k}`, { ...spec, order: 10, types: ['Ingress'] }, 'replace');
+    await replay.etcd.put(`${prefixes.daemon}${hub}`, '{}');
+    await expectConnection('c2', 'c1', 2_380, false);
+    const admission = start(context, 'write');
+    await expectConnection('hub', 'c1', 22, true);
+    await expectConnection('c2', 'c1', 2_380, true);
+    await admission.stop();
+    assert.deepEqual(admission.events, []);
+  });
+
   for (const mode of ['check', 'off'] as const)
     test(`with ${mode}, the site's policy is named, and the printed one repairs the cluster`, async (context) => {
       await storePolicy(replay.etcd, 'site', singleAllow, 'replace');

@@ -35,12 +35,15 @@ export interface EntityRule {
   readonly notNets?: readonly string[];
   readonly selector?: string;
   readonly notSelector?: string;
+  readonly namespaceSelector?: string;
+  readonly serviceAccounts?: { readonly names?: readonly string[]; readonly selector?: string };
   readonly ports?: readonly (number | string)[];
   readonly notPorts?: readonly (number | string)[];
 }
 
 export interface Rule {
   readonly action: 'Allow' | 'Deny' | 'Pass' | 'Log';
+  readonly ipVersion?: 4 | 6;
   readonly protocol?: string | number;
   readonly notProtocol?: string | number;
   readonly icmp?: { readonly type?: number; readonly code?: number };
@@ -54,7 +57,12 @@ export interface PolicySpec {
   readonly ingress?: readonly Rule[];
   readonly egress?: readonly Rule[];
   readonly selector?: string;
+  readonly namespaceSelector?: string;
+  readonly serviceAccountSelector?: string;
   readonly types?: readonly ('Ingress' | 'Egress')[];
+  /** With either of these, the policy applies only to host endpoints. */
+  readonly doNotTrack?: boolean;
+  readonly preDNAT?: boolean;
 }
 
 export interface ProfileSpec {

@@ -32,8 +32,23 @@ function tokenize(text: string): readonly Token[] {
   return tokens;
 }
 
-/** @throws {SelectorError} */
-export function parseSelector(text: string): Predicate {
+export const namespaceLabel = 'projectcalico.org/namespace';
+export const serviceAccountLabel = 'projectcalico.org/serviceaccount';
+
+/** An endpoint inherits the labels of its namespace and its service account under a prefix. A further label shows that it has one. */
+const owners = {
+  namespace: { prefix: 'pcns.', label: namespaceLabel },
+  serviceAccount: { prefix: 'pcsa.', label: serviceAccountLabel },
+} as const;
+
+export type Owner = keyof typeof owners;
+
+/**
+ * @param owner for a selector of namespaces or service accounts. The predicate still takes the endpoint's labels.
+ * @throws {SelectorError}
+ */
+export function parseSelector(text: string, owner?: Owner): Predicate {
+  const prefix = owner === undefined ? '' : owners[owner].prefix;
   const tokens = tokenize(text);
   let at = 0;
   let depth = 0;
@@ -93,16 +108,16 @@ export function parseSelector(text: string): Predicate {
     const word = expectWord();
     if (takeSign('(')) {
       if (word === 'has') {
-        const label = expectWord();
+        const label = prefix + expectWord();
         expectSign(')');
         return (labels) => labels.has(label);
       }
       expectSign(')');
-      if (word === 'all') return () => true;
-      if (word === 'global') return (labels) => !labels.has('projectcalico.org/namespace');
+      if (word === 'all') return (labels) => owner === undefined || labels.has(owners[owner].label);
+      if (word === 'global') return (labels) => !labels.has(namespaceLabel);
       return fail('all(), global() or has(label)');
     }
-    return compare(word);
+    return compare(prefix + word);
   }
 
   function compare(label: string): Predicate {

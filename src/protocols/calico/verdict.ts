@@ -1,10 +1,10 @@
 /**
- * Evaluates Calico's policies for a TCP connection (Calico documentation, "Tiers", "Global network policy"). A condition that cannot be
+ * Evaluates Calico's policies for a TCP connection over IPv4 (Calico documentation, "Tiers", "Global network policy"). A condition that cannot be
  * evaluated here, such as a source port, is resolved in favour of allowing the traffic.
  */
 import { isWithin } from './ipam.ts';
 import { profileOf, type EntityRule, type PolicySpec, type ProfileSpec, type Resource, type Rule } from './resources.ts';
-import { parseSelector, SelectorError } from './selector.ts';
+import { namespaceLabel, parseSelector, SelectorError, serviceAccountLabel, type Owner } from './selector.ts';
 
 export interface Policies {
   readonly tiers: readonly Resource<{ readonly order?: number; readonly defaultAction?: string }>[];
@@ -40,11 +40,26 @@ function profileIn({ profiles }: Policies, network: string): ProfileSpec {
   return profiles.find(({ metadata }) => metadata.name === network)?.spec ?? profileOf(network);
 }
 
+/** Adds the labels that Calico gives every endpoint of the network, for one that does not exist yet. */
+function endpointLabels(profile: ProfileSpec, own: Labels): Labels {
+  return { ...profile.labelsToApply, [namespaceLabel]: 'default', 'projectcalico.org/orchestrator': 'cni', ...own };
+}
+
 /** The policies of a tier that select an endpoint of `network` with these labels, in the order of evaluation. */
 export function applicablePolicies(all: Policies, network: string, own: Labels, direction: Direction, tier: string): Policies['policies'] {
-  const labels = { ...profileIn(all, network).labelsToApply, ...own };
+  const labels = endpointLabels(profileIn(all, network), own);
   return inOrder(all.policies).filter(
-    ({ spec }) => (spec.tier ?? 'default') === tier && governs(spec, direction) && selects(spec.selector, labels),
+    ({ spec }) => (spec.tier ?? 'default') === tier && governs(spec, direction) && appliesTo(spec, labels),
+  );
+}
+
+function appliesTo({ doNotTrack, preDNAT, selector, namespaceSelector, serviceAccountSelector }: PolicySpec, labels: Labels): boolean {
+  return (
+    doNotTrack !== true &&
+    preDNAT !== true &&
+    selects(selector, labels) &&
+    selects(namespaceSelector, labels, 'namespace') &&
+    selects(serviceAccountSelector, labels, 'serviceAccount')
   );
 }
 
@@ -59,22 +74,22 @@ export function verdictOf(all: Policies, network: string, direction: Direction, 
   const labelled = (party: Party): LabelledParty => ({
     ...party,
     labelSets: [
-      ...(party.labels === undefined ? [] : [{ ...profile.labelsToApply, ...party.labels }]),
+      ...(party.labels === undefined ? [] : [endpointLabels(profile, party.labels)]),
       ...all.networkSets
         .filter(({ spec }) => (spec.nets ?? []).some((net) => party.address !== undefined && isWithin(party.address, net)))
-        .map(({ metadata }) => metadata.labels ?? {}),
+        .map(({ metadata: { labels, namespace } }) => ({ ...labels, ...(namespace !== undefined && { [namespaceLabel]: namespace }) })),
     ],
   });
   const [from, to] = [labelled(source), labelled(destination)];
-  const firstAction = (rules: readonly Rule[] | undefined): Rule['action'] | undefined =>
-    rules?.find((rule) => rule.action !== 'Log' && matches(rule, from, to))?.action;
+  const firstAction = (rules: readonly Rule[] | undefined, namespace?: string): Rule['action'] | undefined =>
+    rules?.find((rule) => rule.action !== 'Log' && matches(rule, from, to, namespace))?.action;
   const own = (direction === 'ingress' ? destination : source).labels ?? {};
 
   let passed: Pick<Verdict, 'passedBy'> = {};
   for (const tier of inOrder(all.tiers)) {
     const actions = applicablePolicies(all, network, own, direction, tier.metadata.name).map(({ metadata, spec }) => ({
       by: `the policy ${metadata.name}`,
-      action: firstAction(spec[direction]),
+      action: firstAction(spec[direction], metadata.namespace),
     }));
     const first = actions.find(({ action }) => action !== undefined);
     if (first?.action === 'Pass') passed = { passedBy: first.by };
@@ -93,9 +108,9 @@ function inOrder<T extends Resource<{ readonly order?: number }>>(resources: rea
   });
 }
 
-function selects(selector: string | undefined, labels: Labels): boolean {
+function selects(selector: string | undefined, labels: Labels, owner?: Owner): boolean {
   try {
-    return parseSelector(selector ?? '')(new Map(Object.entries(labels)));
+    return parseSelector(selector ?? '', owner)(new Map(Object.entries(labels)));
   } catch (error) {
     if (error instanceof SelectorError) return false;
     throw error;
@@ -108,20 +123,41 @@ interface LabelledParty extends Party {
   readonly labelSets: readonly Labels[];
 }
 
-function matches(rule: Rule, from: LabelledParty, to: LabelledParty): boolean {
-  const { action, protocol, notProtocol, source = {}, destination = {} } = rule;
+/** @param namespace that of the rule's policy, unless it is global */
+function matches(rule: Rule, from: LabelledParty, to: LabelledParty, namespace: string | undefined): boolean {
+  const { action, ipVersion, protocol, notProtocol, source = {}, destination = {} } = rule;
+  if (ipVersion === 6) return false;
   if (protocol !== undefined && !isTcp(protocol)) return false;
   if (notProtocol !== undefined && isTcp(notProtocol)) return false;
-  return [...conditionsOf(source, from), ...conditionsOf(destination, to)].every((holds) => holds ?? action !== 'Deny');
+  const conditions = [...conditionsOf(source, from, namespace), ...conditionsOf(destination, to, namespace)];
+  return conditions.every((holds) => holds ?? action !== 'Deny');
+}
+
+/** Without a `namespaceSelector`, the selectors of a namespaced policy match only in its own namespace. */
+function isPeer({ selector, namespaceSelector, serviceAccounts = {} }: EntityRule, labels: Labels, namespace: string | undefined): boolean {
+  const { names = [] } = serviceAccounts;
+  return (
+    selects(selector, labels) &&
+    selects(namespaceSelector, labels, 'namespace') &&
+    (namespaceSelector !== undefined || namespace === undefined || labels[namespaceLabel] === namespace) &&
+    selects(serviceAccounts.selector, labels, 'serviceAccount') &&
+    (names.length === 0 || names.includes(labels[serviceAccountLabel] ?? ''))
+  );
 }
 
 /** Whether each of the entity's conditions holds; `undefined` if that is unknown. */
-function conditionsOf(entity: EntityRule, { address, port, labelSets }: LabelledParty): readonly (boolean | undefined)[] {
-  const isSelected = (selector?: string): boolean => labelSets.some((labels) => selects(selector, labels));
+function conditionsOf(
+  entity: EntityRule,
+  { address, port, labelSets }: LabelledParty,
+  namespace: string | undefined,
+): readonly (boolean | undefined)[] {
+  const isSelected = labelSets.some((labels) => isPeer(entity, labels, namespace));
   const { nets = [], notNets = [], ports = [], notPorts = [] } = entity;
   const known: Readonly<Record<string, boolean>> = {
-    selector: isSelected(entity.selector),
-    notSelector: !isSelected(entity.notSelector),
+    selector: isSelected,
+    namespaceSelector: isSelected,
+    serviceAccounts: isSelected,
+    notSelector: (namespace === undefined || isSelected) && !labelSets.some((labels) => selects(entity.notSelector, labels)),
     ...(address !== undefined && {
       nets: nets.some((net) => isWithin(address, net)),
       notNets: !notNets.some((net) => isWithin(address, net)),

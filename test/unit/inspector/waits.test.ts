@@ -26,7 +26,7 @@ test("each wait is listed with its reason and the operator's next step, the Meso
   };
   assert.deepEqual(waitsOf(snapshot, nameOf), [
     'the Mesos subscription waits for a master (connection refused). Look at a master.',
-    'each of n-0, n-1 waits for Mesos. Look at Mesos.',
+    'n-0 and n-1 wait for Mesos. Look at Mesos.',
     'the etcd membership waits for etcd (authentication is on). Look at etcd.',
     'the Jupyter route waits for a pause (no module). Look at a pause.',
   ]);

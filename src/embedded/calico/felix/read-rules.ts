@@ -1,7 +1,7 @@
 /** Parses the rules of stored policies and profiles into the compiler's model. */
 import type { Icmp, Peer, PortMatch, Rule, Selection } from './model.ts';
 import { list, number, record, text, InvalidResourceError } from './read-json.ts';
-import { inNamespace, noNamespace, selection, serviceAccount, within } from './selection.ts';
+import { inNamespace, selection, serviceAccount } from './selection.ts';
 
 /** IP protocol numbers of the names that Calico allows (IANA "Protocol Numbers"). */
 const protocols: ReadonlyMap<string, number> = new Map([
@@ -56,15 +56,14 @@ function peer(value: unknown, namespace: string | undefined): Peer {
   const selector = text(given['selector']);
   const namespaces = text(given['namespaceSelector']);
   if (selector !== undefined) selectors.push(selection(selector));
-  if (namespaces === 'global()') selectors.push(noNamespace);
-  else if (namespaces !== undefined) selectors.push(within('pcns.', namespaces));
+  if (namespaces !== undefined) selectors.push(selection(namespaces, 'namespace'));
   else if (selector !== undefined && namespace !== undefined) selectors.push(inNamespace(namespace));
   if (given['serviceAccounts'] !== undefined) {
     const accounts = record(given['serviceAccounts'], 'serviceAccounts');
     const names = list(accounts['names']).map(String);
     if (names.length > 0) selectors.push(serviceAccount(names));
     const chosen = text(accounts['selector']);
-    if (chosen !== undefined) selectors.push(within('pcsa.', chosen));
+    if (chosen !== undefined) selectors.push(selection(chosen, 'serviceAccount'));
   }
   const not = text(given['notSelector']);
   return {

@@ -3,7 +3,7 @@ import { parseNetwork, type Network } from './ipv4.ts';
 import type { Block, Endpoint, NamedPort, NetworkSet, Node, Policy, Pool, Profile, Snapshot, Tier } from './model.ts';
 import { list, number, record, text, texts, InvalidResourceError, type Json } from './read-json.ts';
 import { protocolNumber, readRules } from './read-rules.ts';
-import { conjunction, inNamespace, noNamespace, selection, within } from './selection.ts';
+import { conjunction, inNamespace, selection } from './selection.ts';
 
 export const resourcesPrefix = '/calico/resources/v3/projectcalico.org/';
 const blocksPrefix = '/calico/ipam/v2/assignment/ipv4/block/';
@@ -70,10 +70,9 @@ function policy(kind: Policy['kind'], { id, namespace, spec }: Resource): Policy
   const conditions = [selection(text(spec['selector']) ?? 'all()')];
   const namespaces = text(spec['namespaceSelector']);
   if (namespace !== undefined) conditions.push(inNamespace(namespace));
-  else if (namespaces === 'global()') conditions.push(noNamespace);
-  else if (namespaces !== undefined) conditions.push(within('pcns.', namespaces));
+  else if (namespaces !== undefined) conditions.push(selection(namespaces, 'namespace'));
   const accounts = text(spec['serviceAccountSelector']);
-  if (accounts !== undefined) conditions.push(within('pcsa.', accounts));
+  if (accounts !== undefined) conditions.push(selection(accounts, 'serviceAccount'));
   const ingress = readRules(spec['ingress'], namespace);
   const egress = readRules(spec['egress'], namespace);
   const both = ['ingress', 'egress'] as const;

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { newResource } from '../../../../src/adapters/calico/new-resource.ts';
 import { admissionPolicy, blockedConnections, type Admission } from '../../../../src/protocols/calico/admission.ts';
-import type { PolicySpec, Rule } from '../../../../src/protocols/calico/resources.ts';
+import { profileOf, type EntityRule, type PolicySpec, type Rule } from '../../../../src/protocols/calico/resources.ts';
 import { verdictOf, type Party, type Policies } from '../../../../src/protocols/calico/verdict.ts';
 
 const labels = { 'regent-cluster': 'lab' };
@@ -89,4 +89,55 @@ test('an egress policy that separates the containers is named', () => {
   assert.deepEqual(blockedConnections(admission, admitted(siteWith({ order: 10, egress: [{ action: 'Deny' }] }))), [
     'TCP 2379, 2380 between the containers (the policy site denies it)',
   ]);
+});
+
+const deny: Rule = { action: 'Deny' };
+
+test('a Deny that Calico does not apply to the containers neither removes the Allow nor is blamed', () => {
+  const unrelated: readonly PolicySpec[] = [
+    { namespaceSelector: "team == 'payments'", ingress: [deny], egress: [deny] },
+    { namespaceSelector: 'has(regent-cluster)', ingress: [deny] },
+    { namespaceSelector: 'global()', ingress: [deny] },
+    { serviceAccountSelector: 'all()', ingress: [deny] },
+    { serviceAccountSelector: "role == 'db'", ingress: [deny] },
+    { preDNAT: true, ingress: [deny] },
+    { doNotTrack: true, ingress: [deny], egress: [deny] },
+    { ingress: [{ ...deny, ipVersion: 6 }] },
+  ];
+  for (const spec of unrelated) {
+    const all = admitted(siteWith({ order: 10, ...spec }));
+    assert.deepEqual(blockedConnections(admission, all), [], JSON.stringify(spec));
+  }
+});
+
+test('a Deny holds if its further conditions select the containers', () => {
+  const labelled = newResource('Profile', 'net', { ...profileOf('net'), labelsToApply: { net: '', 'pcns.team': 'data' } });
+  const applicable: readonly PolicySpec[] = [
+    { namespaceSelector: 'all()', ingress: [deny] },
+    { namespaceSelector: "team == 'data'", ingress: [deny] },
+    { serviceAccountSelector: '!has(role)', ingress: [deny] },
+    { selector: "projectcalico.org/namespace == 'default'", ingress: [deny] },
+    { ingress: [{ ...deny, ipVersion: 4 }] },
+    { ingress: [{ ...deny, destination: { namespaceSelector: 'all()' } }] },
+  ];
+  for (const spec of applicable) {
+    const site = { ...siteWith(spec), profiles: [labelled] };
+    assert.match(blockedConnections(admission, admitted(site))[0] ?? '', /the policy site denies it/, JSON.stringify(spec));
+  }
+});
+
+test("a rule's namespaces and service accounts limit what it allows", () => {
+  const hosts = newResource('GlobalNetworkSet', 'hosts', { nets: ['10.50.0.0/24'] });
+  const admits = (source: EntityRule, namespace?: string): readonly boolean[] => {
+    const policy = newResource<PolicySpec>('NetworkPolicy', 'site', { ingress: [{ action: 'Allow', source }] });
+    const policies = [{ ...policy, metadata: { ...policy.metadata, ...(namespace && { namespace }) } }];
+    return [{ address: '10.50.0.1' }, neighbour].map((from) => reaches({ ...siteWith(), policies, networkSets: [hosts] }, from, 22));
+  };
+  assert.deepEqual(admits({ selector: 'all()' }), [true, true]);
+  assert.deepEqual(admits({ selector: 'all()' }, 'default'), [false, true]);
+  assert.deepEqual(admits({ notSelector: 'has(other)' }, 'default'), [false, true]);
+  assert.deepEqual(admits({ namespaceSelector: 'global()' }, 'default'), [true, false]);
+  assert.deepEqual(admits({ namespaceSelector: 'all()' }), [false, true]);
+  assert.deepEqual(admits({ namespaceSelector: 'has(team)' }), [false, false]);
+  assert.deepEqual(admits({ serviceAccounts: { names: ['builder'] } }), [false, false]);
 });
