@@ -43,9 +43,14 @@ def _allow_forks(is_allowed: bool) -> list[int]:
 
 def guard(cgroup: Path, limit: int) -> None:
     events = os.open(cgroup / "pids.events", os.O_RDONLY)
+    counter = b""
 
-    def is_fork_refused(timeout_s: float | None) -> bool:
-        return bool(select.select([], [], [events], timeout_s)[2] and os.pread(events, 64, 0))
+    def is_fork_refused(timeout_s: float) -> bool:
+        """On cgroup v1, Linux 6.11 and later count a refusal without a notification, so the counter decides."""
+        nonlocal counter
+        select.select([], [], [events], timeout_s)
+        previous, counter = counter, os.pread(events, 64, 0)
+        return counter != previous
 
     while True:
         while int((cgroup / "pids.current").read_text()) + RESERVE + MARGIN > limit:
@@ -63,7 +68,8 @@ def guard(cgroup: Path, limit: int) -> None:
                 threading.Thread(target=released.wait, daemon=True).start()
             IN_USE.unlink(missing_ok=True)
             _allow_forks(True)
-            is_fork_refused(None)
+            while not is_fork_refused(POLL_S):
+                pass
         IN_USE.touch()
         _allow_forks(False)
         is_fork_refused(0)
