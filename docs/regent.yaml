@@ -133,7 +133,7 @@ insecure: false
 # (true or false)
 #oidc-allow-unverified: true
 
-# a user who is disabled at the provider loses access within this time
+# a user whom the provider disables loses access within this time, if not 1d
 # (a duration from 1m to 30d)
 #oidc-recheck: DURATION
 

@@ -1,5 +1,5 @@
 import { UsageError } from '../domain/errors.ts';
-import type { OidcClient } from '../domain/logins/state.ts';
+import { defaultRecheck, type OidcClient } from '../domain/logins/state.ts';
 import type { Settings } from '../domain/settings.ts';
 import type { LoginSettings } from '../domain/settings/topics/logins.ts';
 import { durationMs } from '../domain/settings/units.ts';
@@ -23,7 +23,7 @@ export function readOidcClient(settings: SsoSettings): OidcClient | null {
     allowed: { editors: oidcEditors, viewers: oidcViewers, allowsUnverified: settings.oidcAllowUnverified },
     groupsClaim: settings.oidcGroupsClaim,
     scopes: settings.oidcScopes,
-    recheckMs: durationMs(settings.oidcRecheck ?? '') ?? undefined,
+    recheckMs: durationMs(settings.oidcRecheck ?? defaultRecheck) as number,
     proxy: settings.egressProxy === undefined ? undefined : { url: settings.egressProxy, bypass: settings.egressNoProxy ?? [] },
   };
 }

@@ -13,7 +13,6 @@ import type { Accounts } from './accounts.ts';
 interface Options {
   readonly accounts: Accounts;
   readonly oidc: OidcClient;
-  readonly limitMs: number;
   readonly emit: ReportEvent;
   /** Called after each round with its failure, or `null`. */
   readonly onRound: (failure: string | null) => void;
@@ -29,7 +28,7 @@ const warnEveryMs = 3_600_000;
 export async function recheckUsers(options: Options, signal: AbortSignal): Promise<void> {
   let quietUntilMs = 0;
   while (!signal.aborted) {
-    const pause = delay(recheckIntervalMs(options.limitMs), undefined, { signal }).catch(() => undefined);
+    const pause = delay(recheckIntervalMs(options.oidc.recheckMs), undefined, { signal }).catch(() => undefined);
     const reason = await checkAll(options, signal).catch(describeFailure);
     options.onRound(reason);
     if (reason === null) quietUntilMs = 0;
@@ -42,7 +41,7 @@ export async function recheckUsers(options: Options, signal: AbortSignal): Promi
 }
 
 /** Checks every user once, and resolves to the first failure, if any. */
-async function checkAll({ accounts, oidc, limitMs, emit }: Options, signal: AbortSignal): Promise<string | null> {
+async function checkAll({ accounts, oidc, emit }: Options, signal: AbortSignal): Promise<string | null> {
   const before = await accounts.change();
   const provider = await discover(oidc);
   const requests = bulkhead(maxConcurrent, Number.POSITIVE_INFINITY);
@@ -51,7 +50,7 @@ async function checkAll({ accounts, oidc, limitMs, emit }: Options, signal: Abor
     return { account, ...(token != null && !signal.aborted && (await recheckUser(provider, oidc, token))) };
   };
   const answers = await Promise.all(before.accounts.filter(needsRecheck).map((account) => requests.execute(() => check(account))));
-  const checks = judgeRound(answers, limitMs, Date.now());
+  const checks = judgeRound(answers, oidc.recheckMs, Date.now());
   const store = (some: readonly Check[]): Promise<Logins> => {
     const apply = (logins: Logins): Logins =>
       some.reduce((all, each) => applyRecheck(all, each.account, each, randomSecret(), Date.now()), logins);

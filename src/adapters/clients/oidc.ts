@@ -91,22 +91,28 @@ function fetchMetadata({ issuer, clientId, clientSecret }: OidcClient, options: 
   return client.discovery(new URL(issuer), clientId, undefined, authenticate, { ...options, execute, timeout: timeoutSeconds });
 }
 
-function scopeParameters(provider: Provider, { issuer, allowed, scopes, recheckMs }: OidcClient): Record<string, string> {
+function scopeParameters(provider: Provider, { issuer, allowed, scopes }: OidcClient, isOffline: boolean): Record<string, string> {
   // A provider may reject a scope that it does not know.
   const supported = (...all: readonly string[]): string[] =>
     all.filter((each) => provider.serverMetadata().scopes_supported?.includes(each));
   const further = scopes ?? (listedGroups(allowed).length > 0 ? supported('profile', 'groups') : []);
-  const all = new Set(['openid', 'email', ...further, ...(recheckMs === undefined ? [] : supported('offline_access'))]);
+  const all = new Set(['openid', 'email', ...further, ...(isOffline ? supported('offline_access') : [])]);
   const scope = [...all].join(' ');
-  if (recheckMs !== undefined && isGoogle(issuer)) return { scope, access_type: 'offline', prompt: 'consent' };
+  if (isOffline && isGoogle(issuer)) return { scope, access_type: 'offline', prompt: 'consent' };
   // Section 11 requires this prompt. Entra ID needs none, and would refuse the users who may not consent.
   return all.has('offline_access') && !isEntra(issuer) ? { scope, prompt: 'consent' } : { scope };
 }
 
-export async function beginLogin(provider: Provider, oidc: OidcClient, redirectUrl: string): Promise<{ url: string; flow: Flow }> {
+/** @param isOffline whether to ask for a refresh token that outlasts the user's session at the provider */
+export async function beginLogin(
+  provider: Provider,
+  oidc: OidcClient,
+  redirectUrl: string,
+  isOffline: boolean,
+): Promise<{ url: string; flow: Flow }> {
   const flow = { state: client.randomState(), nonce: client.randomNonce(), verifier: client.randomPKCECodeVerifier() };
   const url = client.buildAuthorizationUrl(provider, {
-    ...scopeParameters(provider, oidc),
+    ...scopeParameters(provider, oidc, isOffline),
     redirect_uri: redirectUrl,
     state: flow.state,
     nonce: flow.nonce,
@@ -115,6 +121,10 @@ export async function beginLogin(provider: Provider, oidc: OidcClient, redirectU
   });
   return { url: url.href, flow };
 }
+
+/** Whether a login may have failed only because the client or the user may not have offline access. The second code is Keycloak's. */
+export const mayRefuseOfflineAccess = (error: unknown): boolean =>
+  ['invalid_scope', 'not_allowed'].includes((error as Failure).error ?? '');
 
 /**
  * Exchanges the callback's authorization code for tokens, and returns the sign-on.

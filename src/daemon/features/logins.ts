@@ -73,12 +73,11 @@ export function logins(daemon: Context): void {
     const { oidc } = accounts;
     if (oidc === null) return;
     followDemotions(daemon);
-    if (oidc.recheckMs === undefined) return;
     const stopped = new AbortController();
     let recheckError: string | null | undefined;
     extendStatus(() => (recheckError === undefined ? {} : { recheckError }));
     const onRound = (failure: string | null): void => void (recheckError = failure);
-    const options = { accounts, oidc, limitMs: oidc.recheckMs, emit, onRound };
+    const options = { accounts, oidc, emit, onRound };
     const rechecks = import('../recheck-users.ts').then(({ recheckUsers }) => recheckUsers(options, stopped.signal));
     daemon.beforeStop(() => {
       stopped.abort();

@@ -51,10 +51,9 @@ function requireAccount(logins: Logins, name: string): Account {
  */
 export function configure(logins: Logins, config: LoginConfig | null, stamp: string): Logins {
   const isRotated = logins.config?.operatorDigest !== config?.operatorDigest;
-  // A refresh token is kept only while it is used, and never goes to another provider. From another client, it would be refused.
+  // A refresh token never goes to another provider. From another client, it would be refused.
   const former = logins.config?.oidc;
-  const keepsGrants =
-    config?.oidc?.recheckMs !== undefined && config.oidc.issuer === former?.issuer && config.oidc.clientId === former.clientId;
+  const keepsGrants = config?.oidc != null && config.oidc.issuer === former?.issuer && config.oidc.clientId === former.clientId;
   const accounts = logins.accounts.map((each) =>
     keepsGrants || !each.sso?.grant ? each : { ...each, sso: { ...each.sso, grant: undefined } },
   );

@@ -1,6 +1,6 @@
 /** Decides what follows when the daemon has asked the provider about a user again (`oidc-recheck`). */
 import { recordSso, ssoName, suspended, withAccount, type SsoProfile } from './changes.ts';
-import { findAccount, type Account, type Logins } from './state.ts';
+import { findAccount, type Account, type Grant, type Logins } from './state.ts';
 
 export interface Recheck {
   /** The token for the next check, if the provider has replaced it. */
@@ -23,6 +23,16 @@ export type Check = Recheck & { readonly account: Account };
 export const recheckIntervalMs = (limitMs: number): number => Math.min(limitMs / 4, 15 * 60_000);
 
 export const needsRecheck = ({ isLocal, isPending, sso }: Account): boolean => !isLocal && !isPending && sso !== null && !sso.isSuspended;
+
+/** Half of what the store takes, so that refresh tokens leave room for accounts. */
+const maxBytesForRefreshTokens = 384 * 1024;
+
+/** Returns the grant of a sign-on. If the accounts have no room for a further refresh token, the user must sign on again within the limit. */
+export function grantOf(logins: Logins, profile: SsoProfile, refreshToken: string | null, nowMs: number): Grant {
+  const isReplacement = findAccount(logins, ssoName(logins, profile))?.sso?.grant?.refreshToken != null;
+  const hasRoom = isReplacement || JSON.stringify(logins).length < maxBytesForRefreshTokens;
+  return { refreshToken: hasRoom ? refreshToken : null, signedOnMs: nowMs };
+}
 
 /** Judges a user whom the provider cannot confirm, and who must therefore sign on again within the limit. */
 export function recheckByAge({ sso }: Account, limitMs: number, nowMs: number): Recheck {
@@ -71,7 +81,7 @@ export function applyRecheck(logins: Logins, checked: Account, result: Recheck, 
   const { profile, refusal, refreshToken = sso.grant?.refreshToken ?? null } = result;
   const isRenamed = profile != null && (profile.subject !== sso.subject || ssoName(logins, profile) !== account.name);
   if (refusal !== undefined || isRenamed) return withAccount(logins, suspended(account, stamp));
-  // For a login from before the setting, the limit starts now.
+  // For a sign-on without a grant, the limit starts now.
   const grant = { refreshToken, signedOnMs: sso.grant?.signedOnMs ?? nowMs, failingSinceMs: result.failingSinceMs };
   const renewed = withAccount(logins, { ...account, sso: { ...sso, grant } });
   return profile == null ? renewed : recordSso(renewed, { ...profile, grant }, stamp);

@@ -24,7 +24,7 @@ export interface Grant {
 /** What the provider last reported. Only the groups that the allow-list names are kept. */
 interface SsoLink extends Membership {
   readonly subject: string;
-  /** Only with `oidc-recheck`. */
+  /** Absent after a suspension, a change of the client, or a sign-on before 0.9.0. */
   readonly grant?: Grant | undefined;
   /** The provider no longer confirms the user, who has no access until the next single sign-on. */
   readonly isSuspended?: true;
@@ -56,7 +56,7 @@ export interface OidcClient {
   readonly allowed: AllowList;
   readonly groupsClaim?: string | undefined;
   readonly scopes?: readonly string[] | undefined;
-  readonly recheckMs?: number | undefined;
+  readonly recheckMs: number;
   /** The site's HTTP proxy, and the hosts that are reached without it. */
   readonly proxy?: { readonly url: string; readonly bypass: readonly string[] } | undefined;
 }
@@ -95,6 +95,7 @@ export interface Identity {
 }
 
 export const defaultGroupsClaim = 'groups';
+export const defaultRecheck = '1d';
 
 export const noLogins: Logins = { format: 1, config: null, accounts: [], removed: [] };
 

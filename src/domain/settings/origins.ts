@@ -1,7 +1,7 @@
 /** Lists a cluster's effective settings, and where each value comes from. */
 import { defaultMinFreeMib } from '../containers/disk-guard.ts';
 import { etcdLimits } from '../etcd/etcd-limits.ts';
-import { defaultGroupsClaim } from '../logins/state.ts';
+import { defaultGroupsClaim, defaultRecheck } from '../logins/state.ts';
 import type { ClusterStatus } from '../monitoring/status.ts';
 import { shownValue, valuesOf, type SettingValues } from './effective.ts';
 import { settingSpecs, type Settings, type SettingSpec } from './table.ts';
@@ -51,6 +51,7 @@ function defaultsInUse(values: SettingValues): SettingValues {
       logins: false,
       oidcAllowUnverified: false,
       oidcGroupsClaim: defaultGroupsClaim,
+      oidcRecheck: defaultRecheck,
       minFreeDisk: defaultMinFreeMib,
       collectAddresses: networkPolicy === 'write',
       etcdQuota: mem === undefined ? undefined : etcdLimits(Number(mem)).quotaMib,

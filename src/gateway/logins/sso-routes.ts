@@ -1,6 +1,7 @@
 /** Single sign-on. The state of a login is in a cookie, so any gateway can complete it. */
 import type * as Oidc from '../../adapters/clients/oidc.ts';
 import { recordSso, ssoName, ssoRefusal, type SsoProfile } from '../../domain/logins/changes.ts';
+import { grantOf } from '../../domain/logins/recheck.ts';
 import { findAccount, type Logins, type OidcClient, type Session } from '../../domain/logins/state.ts';
 import { randomSecret } from '../../protocols/sealed-json.ts';
 import { sharedResult } from '../../util/shared-result.ts';
@@ -15,6 +16,7 @@ interface Flow extends Oidc.Flow {
   readonly expiresMs: number;
   /** The session that this login replaces. */
   readonly previous?: Session | null;
+  readonly isOffline: boolean;
 }
 
 const flowMs = 15 * 60_000;
@@ -47,21 +49,23 @@ export function ssoRoutes(context: LoginContext): Routes {
     return isUnchanged(findAccount(known, ssoName(known, profile))?.sso?.grant) ? stored.catch(() => known) : stored;
   }
 
+  /** Sends the browser to the provider. */
+  async function begin(visit: Visit, login: Pick<Flow, 'next' | 'previous' | 'isOffline'>): Promise<void> {
+    const { oidc } = visit.config;
+    if (oidc === null) return showLogin(visit, 404, 'Single sign-on is not set up.');
+    const { beginLogin, describeFailure } = await loadOidc();
+    try {
+      const { url, flow } = await beginLogin(await providerOf(oidc), oidc, callbackUrl(visit), login.isOffline);
+      visit.setCookie(flowCookie, { ...login, ...flow, expiresMs: Date.now() + flowMs }, 'login');
+      visit.redirect(url);
+    } catch (error) {
+      reportRefusal(context, visit, null, describeFailure(error));
+      showLogin(visit, 502, 'The provider of single sign-on is not available. Passwords still work.');
+    }
+  }
+
   return {
-    async 'GET login/sso'(visit) {
-      const { oidc } = visit.config;
-      if (oidc === null) return showLogin(visit, 404, 'Single sign-on is not set up.');
-      const { beginLogin, describeFailure } = await loadOidc();
-      try {
-        const { url, flow } = await beginLogin(await providerOf(oidc), oidc, callbackUrl(visit));
-        const previous = sessionCookie.read(visit.request);
-        visit.setCookie(flowCookie, { ...flow, previous, next: visit.next, expiresMs: Date.now() + flowMs }, 'login');
-        visit.redirect(url);
-      } catch (error) {
-        reportRefusal(context, visit, null, describeFailure(error));
-        showLogin(visit, 502, 'The provider of single sign-on is not available. Passwords still work.');
-      }
-    },
+    'GET login/sso': (visit) => begin(visit, { next: visit.next, previous: sessionCookie.read(visit.request), isOffline: true }),
 
     async 'GET login/callback'(visit) {
       const { oidc } = visit.config;
@@ -73,18 +77,22 @@ export function ssoRoutes(context: LoginContext): Routes {
       if (oidc === null || flow?.state !== visit.query.get('state'))
         return refuse(null, 'unknown state', 'This login has expired, or was started in another browser.');
       visit.setCookie(flowCookie, null, 'login');
-      const { finishLogin, describeFailure } = await loadOidc();
+      const { finishLogin, describeFailure, mayRefuseOfflineAccess } = await loadOidc();
       const result = await providerOf(oidc)
         .then((provider) => finishLogin(provider, oidc, new URL(`${callbackUrl(visit)}?${visit.query.toString()}`), flow))
-        .catch((error: unknown) => describeFailure(error, [oidc.clientSecret, visit.query.get('code') ?? '']));
+        .catch((error: unknown) =>
+          flow.isOffline && mayRefuseOfflineAccess(error)
+            ? null
+            : describeFailure(error, [oidc.clientSecret, visit.query.get('code') ?? '']),
+        );
+      if (result === null) return begin(visit, { ...flow, isOffline: false });
       if (typeof result === 'string') return refuse(null, result, "Single sign-on failed. The cluster's log has the reason.");
       const { profile, claims, refreshToken } = result;
       const noEmail = 'Your provider has sent no verified, valid email address.';
       if (profile === null) return refuse(null, 'no verified email', noEmail, claims);
 
       const known = directory.logins ?? visit.logins;
-      const grant = oidc.recheckMs === undefined ? undefined : { refreshToken, signedOnMs: Date.now() };
-      const logins = await record(known, { ...profile, grant });
+      const logins = await record(known, { ...profile, grant: grantOf(known, profile, refreshToken, Date.now()) });
       const name = ssoName(logins, profile);
       const account = findAccount(logins, name);
       const refusal = ssoRefusal(logins, profile);

@@ -4,6 +4,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
+import { readOidcClient } from '../../../src/adapters/oidc-settings.ts';
 import { Accounts } from '../../../src/daemon/accounts.ts';
 import { noLogins } from '../../../src/domain/logins/state.ts';
 
@@ -28,4 +29,8 @@ test('a slow or unreachable infra etcd does not hide a demotion from the jobs', 
     demotedIn(() => Promise.reject(new Error('unreachable'))),
     /unreachable/,
   );
+});
+
+test('without a setting, a user whom the provider disables loses access within a day', () => {
+  assert.equal(readOidcClient(settings)?.recheckMs, 86_400_000);
 });

@@ -1,5 +1,6 @@
 import { UsageError } from '../../errors.ts';
 import { isRule } from '../../logins/allow-list.ts';
+import { defaultRecheck } from '../../logins/state.ts';
 import { setting, topic } from '../spec.ts';
 import { anyText, duration, listOf, matching, onOff, path } from '../values.ts';
 
@@ -31,7 +32,7 @@ export const loginSettings = topic('Logins:', [
   setting('oidcScopes', scopes, { help: 'scopes to request besides openid and email', placeholder: 'SCOPES', commands, effect }),
   setting('oidcAllowUnverified', onOff, { help: 'group rules also admit users without a verified email', commands, effect }),
   setting('oidcRecheck', duration(60_000, 30 * 86_400_000), {
-    help: 'a user who is disabled at the provider loses access within this time',
+    help: `a user whom the provider disables loses access within this time, if not ${defaultRecheck}`,
     allowed: 'a duration from 1m to 30d',
     commands,
     effect,

@@ -156,7 +156,7 @@ function warningsOf(flags: readonly string[], before: Settings, after: Settings)
   const inKernels = ['timezone', 'checkpoints', 'egress-proxy'].filter((flag) => has(flag));
   return [
     ...(has('logins') ? ['the token is replaced, and all sessions, personal tokens and invitations end, even after a rollback'] : []),
-    ...(before.oidcRecheck !== undefined && (has('oidc-issuer') || after.oidcRecheck === undefined)
+    ...(before.oidcIssuer !== undefined && has('oidc-issuer', 'oidc-client-id')
       ? ["the provider's refresh tokens are deleted, even after a rollback"]
       : []),
     ...(has('versions-size') ? ['earlier versions and deleted files that exceed versions-size are deleted for good'] : []),

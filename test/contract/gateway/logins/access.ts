@@ -154,7 +154,34 @@ export function accessTests(world: World, internet: Internet): void {
     assert.equal(await roleOf(ada), 'viewer');
   });
 
-  test('with oidc-recheck, a disabled user loses access, and no outage ends any', async () => {
+  test('without any setting, a disabled user loses access at the next check', async () => {
+    const provider = await start();
+    const ada = person();
+    const session = await provider.signOn(ada);
+    const script = session.withToken(await session.createToken('script'));
+    ada.reply = () => [400, { error: 'invalid_grant', error_description: 'User disabled' }];
+    // A daemon checks when it starts.
+    await world.startDaemon(provider.settings);
+    await isRefused(script);
+    assert.equal(await roleOf(session), null);
+  });
+
+  test('if the provider refuses offline access, a user still signs on, but only until the limit', async () => {
+    const provider = await start();
+    const bob = person({ email: 'bob@example.org' });
+    bob.reply = () => ((bob.reply = undefined), [400, { error: 'not_allowed' }]);
+    const sessions = [await provider.signOn(bob)];
+    provider.refusedScope = 'offline_access';
+    sessions.push(await provider.signOn(person()));
+    assert.deepEqual(await Promise.all(sessions.map(roleOf)), ['editor', 'editor']);
+    provider.refusedScope = 'email';
+    assert.equal(await roleOf(await provider.signOn(person())), null);
+    await world.event('login.refused', /invalid_scope/);
+    await world.startDaemon({ ...provider.settings, oidcRecheck: '400ms' });
+    for (const session of sessions) await isRefused(session);
+  });
+
+  test('a disabled user loses access, and no outage ends any', async () => {
     const provider = await start({ oidcRecheck: '400ms' });
     const ada = person();
     const session = await provider.signOn(ada);

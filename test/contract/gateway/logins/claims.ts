@@ -97,11 +97,10 @@ export function claimTests(world: World, internet: Internet): void {
 
   test('the request has the scopes and parameters that the provider needs', async () => {
     for (const [settings, expected] of [
-      [generic, ['openid email profile', null, null]],
-      [{ ...generic, oidcScopes: ['teams', 'openid'] }, ['openid email teams', null, null]],
-      [{ ...generic, oidcRecheck: '1h' }, ['openid email profile offline_access', 'consent', null]],
-      [{ ...recipe('Entra ID'), oidcRecheck: '1h' }, ['openid email profile offline_access', null, null]],
-      [{ ...recipe('Google'), oidcRecheck: '1h' }, ['openid email', 'consent', 'offline']],
+      [generic, ['openid email profile offline_access', 'consent', null]],
+      [{ ...generic, oidcScopes: ['teams', 'openid'] }, ['openid email teams offline_access', 'consent', null]],
+      [recipe('Entra ID'), ['openid email profile offline_access', null, null]],
+      [recipe('Google'), ['openid email', 'consent', 'offline']],
     ] as const) {
       const provider = await start(settings, expected[2] === null ? {} : { scopes_supported: ['openid', 'email', 'profile'] });
       await provider.signOn({ claims: { ...verified, groups: [], hd: 'example.org' } });

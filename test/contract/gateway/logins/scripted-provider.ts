@@ -28,6 +28,8 @@ export class ScriptedProvider {
   /** The parameters of the last authorization request. */
   asked = new URLSearchParams();
   isDown = false;
+  /** A scope that the client may not request. */
+  refusedScope = '';
   /** The answer to a wrong client secret, if it is wrong. */
   clientError: Reply | undefined;
   /** Each round of the daemon's checks begins with a discovery. */
@@ -51,9 +53,14 @@ export class ScriptedProvider {
   }
 
   async signOn(person: Person, client = this.#world.nobody()): Promise<Client> {
-    const { headers } = await client.get('login/sso');
-    this.asked = new URL(headers.location ?? assert.fail(this.#world.gateway.program.output().slice(-500))).searchParams;
-    await client.get(`login/callback?code=${this.#issue(person)}&state=${this.asked.get('state')}`);
+    let { location } = (await client.get('login/sso')).headers;
+    for (let attempt = 1; attempt === 1 || location !== undefined; attempt += 1) {
+      assert.ok(attempt <= 2, 'the gateway keeps returning to the provider');
+      this.asked = new URL(location ?? assert.fail(this.#world.gateway.program.output().slice(-500))).searchParams;
+      const isRefused = this.asked.get('scope')?.split(' ').includes(this.refusedScope);
+      const result = isRefused === true ? 'error=invalid_scope' : `code=${this.#issue(person)}`;
+      ({ location } = (await client.get(`login/callback?${result}&state=${this.asked.get('state')}`)).headers);
+    }
     return client;
   }
 

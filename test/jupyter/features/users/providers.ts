@@ -86,6 +86,10 @@ export async function startMockProvider(): Promise<MockProvider> {
   const provider: MockProvider = { ...served, claims: {}, tamper: () => {}, isDown: false };
   service.on('beforeTokenSigning', ({ payload }: { payload: object }) => Object.assign(payload, provider.claims));
   service.on('beforeUserinfo', ({ body }: { body: object }) => Object.assign(body, { sub: provider.claims['sub'] }));
-  service.on('beforeResponse', ({ body }: { body: { id_token: string } }) => provider.tamper(body));
+  service.on('beforeResponse', ({ body }: { body: { id_token: string; refresh_token?: string } }) => {
+    // A refresh would return the claims of whichever user signed on last.
+    delete body.refresh_token;
+    provider.tamper(body);
+  });
   return provider;
 }

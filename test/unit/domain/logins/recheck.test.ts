@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { addToken, addUser, configure, recordSso, removeUser, setRole } from '../../../../src/domain/logins/changes.ts';
-import { applyRecheck, judgeRound, recheckByAge } from '../../../../src/domain/logins/recheck.ts';
+import { applyRecheck, grantOf, judgeRound, recheckByAge } from '../../../../src/domain/logins/recheck.ts';
 import {
   demotedUsers,
   findAccount,
@@ -33,18 +33,18 @@ test('the last check within the limit suspends a user without a refresh token', 
   );
 });
 
-test('for a login from before the setting, the limit starts with the first check', () => {
+test('for a sign-on without a grant, the limit starts with the first check', () => {
   const old = recordSso(signedOn, { ...profile, grant: undefined }, 'new');
   const checked = applyRecheck(old, adaIn(old), recheckByAge(adaIn(old), 400, 9_000), 'new', 9_000);
   assert.equal(roleOf(checked, adaIn(checked)), 'editor');
   assert.ok('refusal' in recheckByAge(adaIn(checked), 400, 9_300));
 });
 
-test('refresh tokens are dropped with the setting, and when the provider or the client changes', () => {
-  const kept = [{}, { recheckMs: undefined }, { issuer: 'https://other.example.org' }, { clientId: 'other' }, { clientSecret: 'new' }].map(
+test('refresh tokens are dropped when the provider or the client changes', () => {
+  const kept = [{}, { recheckMs: 800 }, { issuer: 'https://other.example.org' }, { clientId: 'other' }, { clientSecret: 'new' }].map(
     (change) => adaIn(configure(signedOn, { ...config, oidc: { ...oidc, ...change } }, 'new')).sso?.grant?.refreshToken,
   );
-  assert.deepEqual(kept, ['first', undefined, undefined, undefined, 'first']);
+  assert.deepEqual(kept, ['first', 'first', undefined, undefined, 'first']);
 });
 
 test("leaving a group also ends the account of the person's former email", () => {
@@ -126,4 +126,15 @@ test('a user is demoted by a sign-on, a recheck or a new allow-list, but not by 
     configure(signedOn, { ...config, oidc: null }, 'new'),
   ])
     assert.deepEqual(demotedUsers(logins), []);
+});
+
+test('refresh tokens leave room for accounts', () => {
+  const crowded = recordSso(signedOn, { ...profile, grant: { refreshToken: 'x'.repeat(400_000), signedOnMs: 0 } }, 'new');
+  const bob = { ...profile, email: 'bob@example.org', subject: 'bob' };
+  assert.deepEqual(
+    [grantOf(signedOn, bob, 'new', 1), grantOf(crowded, profile, 'new', 1), grantOf(crowded, bob, 'new', 1)].map(
+      (each) => each.refreshToken,
+    ),
+    ['new', 'new', null],
+  );
 });

@@ -83,6 +83,7 @@ test('a setting that has a default only where it is used shows that default', ()
     logins: 'default false',
     'oidc-allow-unverified': 'default false',
     'oidc-groups-claim': 'default groups',
+    'oidc-recheck': 'default 1d',
     'etcd-quota': 'default 112',
     'min-free-disk': 'default 1024',
     'collect-addresses': 'default true',
