@@ -39,10 +39,15 @@ function originOf(url: string | undefined): string | undefined {
 /** HSTS lasts as long as a login, so that a host that turns TLS off becomes reachable again after that time. */
 export const strictTransport = ['Strict-Transport-Security', `max-age=${30 * 24 * 3600}`] as const;
 
-/** Returns the headers of Jupyter's response to forward. Cookies default to `SameSite=Strict`; over TLS, `Secure` and HSTS are added. */
-export function headersToBrowser(response: IncomingMessage, { protocol }: OriginalRequest): string[] {
+/**
+ * Returns the headers of Jupyter's response to forward. Cookies default to `SameSite=Strict`; over TLS, `Secure` and HSTS are added.
+ *
+ * @param isPage whether it answers a navigation. Back would show a stored page without asking, even after a logout.
+ */
+export function headersToBrowser(response: IncomingMessage, { protocol }: OriginalRequest, isPage = false): string[] {
   const isSecure = protocol === 'https';
-  const headers = endToEnd(response, (name) => isSecure && name === 'strict-transport-security');
+  const headers = endToEnd(response, (name) => (isSecure && name === 'strict-transport-security') || (isPage && name === 'cache-control'));
+  if (isPage) headers.push('Cache-Control', 'no-store');
   for (let k = 0; k < headers.length; k += 2)
     if (headers[k]?.toLowerCase() === 'set-cookie') headers[k + 1] = hardenedCookie(headers[k + 1] ?? '', isSecure);
   return isSecure ? [...headers, ...strictTransport] : headers;

@@ -19,7 +19,16 @@ import type { JupyterRoute, OpenRoute as Target } from '../domain/jupyter/jupyte
 import { isProofFor } from '../domain/jupyter/lease-proof.ts';
 import { readinessPath, unready } from '../domain/monitoring/readiness.ts';
 import type { TlsFiles, TlsPair } from '../util/tls-files.ts';
-import { crossOriginMessage, headersToBrowser, isForeign, isHandshake, isLogin, loginHeaders, withoutToken } from './browsers.ts';
+import {
+  crossOriginMessage,
+  headersToBrowser,
+  isForeign,
+  isHandshake,
+  isLogin,
+  isNavigation,
+  loginHeaders,
+  withoutToken,
+} from './browsers.ts';
 import { Connections, isBufferFull, type ConnectionLimits } from './connections.ts';
 import { forwardRest, ignoreWriteErrors } from './departure.ts';
 import { Exchanges, type Exchange } from './exchanges.ts';
@@ -288,7 +297,7 @@ export class Proxy {
       upstream.on('response', (answer) => {
         settle('done');
         const { statusCode = 502, statusMessage } = answer;
-        const headers = headersToBrowser(answer, original);
+        const headers = headersToBrowser(answer, original, isNavigation(incoming));
         try {
           // Jupyter sets this header if the token in the URL is a dashboard's own.
           if (isLogin(incoming) && statusCode < 400 && answer.headers['x-regent-keep-query'] === undefined) {

@@ -12,6 +12,7 @@ import { GatewayClient } from '../../../src/adapters/gateway-client.ts';
 import { noEtcd, TestEtcd, start } from '../servers.ts';
 import { freePort } from '../../support/free-ports.ts';
 import { until, within } from '../../support/deadline.ts';
+import { ci } from '../../support/tags.ts';
 import { ask, Gateway, Upstream } from './fixtures.ts';
 import { signer } from './signer.ts';
 import { makeCertificate, type OwnCertificate } from '../../../src/adapters/tls/own-certificate.ts';
@@ -29,7 +30,7 @@ describe('browser security of the gateway', { skip: noEtcd }, () => {
     jupyter = await Upstream.start('jupyter', (incoming, outgoing) => {
       outgoing.setHeader('Set-Cookie', ['login=1; HttpOnly; Path=/', '_xsrf=2; Path=/', 'own=3; SameSite=Lax; Secure']);
       if (incoming.url?.endsWith('?token=own') === true) outgoing.setHeader('X-Regent-Keep-Query', '1');
-      outgoing.end(JSON.stringify(incoming.headers));
+      outgoing.setHeader('Cache-Control', 'max-age=60').end(JSON.stringify(incoming.headers));
     });
     made = makeCertificate(folder, 'test', []);
     ca = readFileSync(made.authority);
@@ -132,6 +133,12 @@ describe('browser security of the gateway', { skip: noEtcd }, () => {
     }
     const byProgram = await ask(plain.port, '/api/contents?token=secret');
     assert.doesNotMatch(byProgram.body, /refresh/);
+  });
+
+  test('a browser stores no page, so that Back shows none after a logout, but it may store what a page loads', ci, async () => {
+    const cacheControl = async (mode: string) =>
+      (await ask(plain.port, '/reports/daily', { headers: { 'sec-fetch-mode': mode } })).headers['cache-control'];
+    assert.deepEqual([await cacheControl('navigate'), await cacheControl('no-cors')], ['no-store', 'max-age=60']);
   });
 
   test("a dashboard's own token stays in its URL, and Jupyter's does not", async () => {
