@@ -5,23 +5,29 @@ import { findAccount, type Logins } from '../../domain/logins/state.ts';
 import { tokenPrefix } from '../../protocols/login-keys.ts';
 import { digestOf, randomSecret } from '../../protocols/sealed-json.ts';
 import { dayMs, userOf, type LoginContext, type Routes } from './context.ts';
-import { accountPage, maxTokenDays, problemPage } from './pages.ts';
+import { accountPage, maxTokenDays, problemPage, type AccountView } from './pages.ts';
 import type { Visit } from './visit.ts';
+
+interface FormResult extends Pick<AccountView, 'newToken' | 'sent'> {
+  readonly problem?: string;
+}
 
 export function accountRoutes(context: LoginContext): Routes {
   const { directory, sessionCookie } = context;
 
-  function showAccount(visit: Visit, logins: Logins, newToken?: string, problem?: string): void {
+  function showAccount(visit: Visit, logins: Logins, { problem, ...result }: FormResult = {}): void {
     const { baseUrl } = visit.config;
     const user = userOf(context, visit, logins);
     if (user === null) return visit.redirect(`${baseUrl}login?next=${encodeURIComponent(`${baseUrl}login/account`)}`);
     const account = findAccount(logins, user.name);
     const hasPassword = account?.passwordHash != null;
     const tokens = account?.tokens.filter(({ expiresMs }) => Date.now() < expiresMs) ?? [];
-    visit.show(problem === undefined ? 200 : 400, accountPage({ ...user, baseUrl, hasPassword, tokens, newToken }, problem));
+    visit.show(problem === undefined ? 200 : 400, accountPage({ ...user, baseUrl, hasPassword, tokens, ...result }, problem));
   }
 
   async function changeTokens(visit: Visit, user: string, form: URLSearchParams): Promise<void> {
+    if ((form.get('user') ?? user) !== user)
+      throw new UsageError(`Nothing was changed, because ${user} has logged in since this page was opened.`);
     const revoked = form.get('revoke');
     const name = form.get('name')?.trim() ?? '';
     const days = Number(form.get('days'));
@@ -36,7 +42,7 @@ export function accountRoutes(context: LoginContext): Routes {
       return addToken(current, user, { ...token, role: form.get('role') === 'editor' ? role : 'viewer' }, Date.now());
     });
     directory.report('user.changed', { user, change: revoked === null ? 'token created' : 'token revoked', detail: revoked ?? name });
-    showAccount(visit, logins, revoked === null ? secret : undefined);
+    showAccount(visit, logins, revoked === null ? { newToken: secret } : {});
   }
 
   return {
@@ -45,9 +51,10 @@ export function accountRoutes(context: LoginContext): Routes {
     async 'POST login/account'(visit) {
       const user = userOf(context, visit, visit.logins);
       if (user === null) return visit.show(403, problemPage(visit.config.baseUrl, 'Your session has ended.'));
-      await changeTokens(visit, user.name, await visit.form()).catch((error: unknown) => {
+      const sent = await visit.form();
+      await changeTokens(visit, user.name, sent).catch((error: unknown) => {
         if (!(error instanceof UsageError)) throw error;
-        showAccount(visit, directory.logins ?? visit.logins, undefined, error.message);
+        showAccount(visit, directory.logins ?? visit.logins, { sent, problem: error.message });
       });
     },
 

@@ -5,6 +5,8 @@ import type { PersonalToken, Role } from '../../domain/logins/state.ts';
 import { minPasswordLength } from './passwords.ts';
 
 export const maxTokenDays = 365;
+/** A form that got no response, for example because the user stopped the request, can be sent again after this time. */
+const resendAfterMs = 10_000;
 
 class Html {
   readonly text: string;
@@ -34,6 +36,26 @@ function formatTime(atMs: number): string {
   return new Date(atMs).toUTCString().replace(/, 0?(.+) (\d+:\d+):\d+ GMT/, ' $1, $2 UTC');
 }
 
+/**
+ * A second submission would cancel the first one's response, and with it a new token or session. A double click's second half can also hit
+ * the next page. `replaceState` makes a reload fetch the page, instead of sending its form again.
+ */
+const formScript = markup`let sentMs = -Infinity;
+addEventListener('submit', (event) => {
+  if (event.timeStamp - sentMs < ${resendAfterMs}) event.preventDefault();
+  else sentMs = event.timeStamp;
+});
+addEventListener('click', (event) => {
+  if (event.detail > 1 && event.target.closest('button, a')) event.preventDefault();
+});
+history.replaceState(null, '');`;
+
+/** Keeps the name after a refusal. The gateway never repeats it, because it may be a password that was typed into the wrong field. */
+const loginScript = markup`const field = document.querySelector('[name=name]');
+if (document.querySelector('[role=alert]')) field.value = sessionStorage.getItem('regent-login-name') ?? '';
+sessionStorage.removeItem('regent-login-name');
+addEventListener('submit', () => sessionStorage.setItem('regent-login-name', field.value));`;
+
 /** Without TLS there is no clipboard API. */
 const copyScript = markup`const button = document.getElementById('copy');
 button.onclick = async () => {
@@ -43,8 +65,8 @@ button.onclick = async () => {
   if (isCopied || document.execCommand('copy')) button.textContent = 'Copied';
 };`;
 
-/** Allows that script, and no other, in a Content-Security-Policy. */
-export const scriptSource = `'sha256-${hash('sha256', copyScript.text, 'base64')}'`;
+/** Allows these scripts, and no other, in a Content-Security-Policy. */
+export const scriptSource = [formScript, loginScript, copyScript].map(({ text }) => `'sha256-${hash('sha256', text, 'base64')}'`).join(' ');
 
 export type Page = (clusterName: string) => string;
 
@@ -52,7 +74,7 @@ function page(title: string, problem: string | undefined, content: Html): Page {
   return (cluster) =>
     markup`<!doctype html><html lang="en"><meta charset="utf-8"><meta name="viewport" content="width=device-width,initial-scale=1">
 <meta name="color-scheme" content="light dark">
-<title>${title} · ${cluster}</title><link rel="icon" href="data:,"><style>${style}</style>
+<title>${title} · ${cluster}</title><link rel="icon" href="data:,"><style>${style}</style><script>${formScript}</script>
 <body class="narrow"><header><div><small>Jupyter on <strong>${cluster}</strong></small><h1>${title}</h1></div></header><main>
 ${problem !== undefined && markup`<p class="notice bad" role="alert">${problem}</p>`}${content}</main></html>`.text;
 }
@@ -72,7 +94,7 @@ ${hasSso && markup`<nav><a href="${baseUrl}login/sso${query}">Log in with single
 <form method="post" action="${baseUrl}login${query}">
 <label>Name <input name="name" autocomplete="username" autocapitalize="none" spellcheck="false" required></label>
 <label>Password <input name="password" type="password" autocomplete="current-password" required></label>
-<button>Log in</button></form>`;
+<button>Log in</button></form><script>${loginScript}</script>`;
   return page('Log in', problem, content);
 }
 
@@ -110,30 +132,35 @@ export function problemPage(baseUrl: string, problem: string): Page {
   return page('Cannot continue', problem, markup`<p><a href="${baseUrl}login">Go to the login page</a></p>`);
 }
 
-interface AccountView {
+export interface AccountView {
   readonly baseUrl: string;
   readonly name: string;
   readonly role: Role;
   readonly hasPassword: boolean;
   readonly tokens: readonly PersonalToken[];
   readonly newToken?: string | undefined;
+  /** The fields of a refused form. */
+  readonly sent?: URLSearchParams | undefined;
 }
 
-export function accountPage({ baseUrl, name, role, hasPassword, tokens, newToken }: AccountView, problem?: string): Page {
+export function accountPage({ baseUrl, name, role, hasPassword, tokens, newToken, sent }: AccountView, problem?: string): Page {
+  const form = markup`<form method="post"><input type="hidden" name="user" value="${name}">`;
   const rows = tokens.map(
     (token) => markup`<tr><td>${token.name}<td>${role === 'editor' ? token.role : role}
 <td>${formatTime(token.expiresMs)}
 <td><button name="revoke" value="${token.name}" aria-label="Revoke ${token.name}">Revoke</button>`,
   );
-  const table = markup`<form method="post"><table><tr><th>Name<th>Role<th>Expires<th>Action${rows}</table></form>`;
+  const table = markup`${form}<table><tr><th>Name<th>Role<th>Expires<th>Action${rows}</table></form>`;
   const created = markup`<p class="notice good" role="status">Copy your new token now. It is not shown again: <code>${newToken}</code>
 <button id="copy">Copy</button></p><script>${copyScript}</script>`;
   const content = markup`<p>You are <strong>${name}</strong> (${role}).</p>
 <nav><a href="${baseUrl}lab">Open JupyterLab</a>${hasPassword && markup`<a href="${baseUrl}login/password">Change password</a>`}
 <a href="${baseUrl}logout">Log out</a></nav><h2>Personal tokens</h2>${newToken !== undefined && created}
-${rows.length > 0 && table}<form method="post"><label>Token name <input name="name" maxlength="64" required></label>
-<label>Days until it expires <input name="days" type="number" min="1" max="${maxTokenDays}" value="30" required></label>
-<label>Role <select name="role">${role === 'editor' && markup`<option>editor`}<option>viewer</select></label>
+${rows.length > 0 && table}${form}
+<label>Token name <input name="name" value="${sent?.get('name') ?? ''}" maxlength="64" required></label>
+<label>Days until it expires <input name="days" type="number" min="1" max="${maxTokenDays}" value="${sent?.get('days') ?? 30}" required></label>
+<label>Role <select name="role">${role === 'editor' && markup`<option>editor`}
+<option${sent?.get('role') === 'viewer' && markup` selected`}>viewer</select></label>
 <button>Create token</button></form>`;
   return page('Account', problem, content);
 }

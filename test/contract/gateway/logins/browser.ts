@@ -1,6 +1,7 @@
 /** The gateway's pages in Chromium. `REGENT_PICTURES=1` saves the manual's screenshot. */
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
+import { setTimeout as delay } from 'node:timers/promises';
 import type { Browser, Page } from 'playwright-core';
 import { password } from '../../../jupyter/features/users/client.ts';
 import { startNginx } from '../../../jupyter/features/users/nginx.ts';
@@ -17,6 +18,22 @@ async function createToken(page: Page, name: string): Promise<string> {
   await page.getByLabel('Token name').fill(name);
   await page.getByRole('button', { name: 'Create token' }).click();
   return page.locator('code').innerText();
+}
+
+/** Clicks a button twice. The pause lets the gateway act on the first click, whose response arrives only after the second. */
+async function clickTwice(page: Page, name: string): Promise<void> {
+  const { x, y } = (await page.getByRole('button', { name }).boundingBox()) ?? assert.fail(name);
+  const network = await page.context().newCDPSession(page);
+  const delayResponses = (latency: number) =>
+    network.send('Network.emulateNetworkConditions', { offline: false, latency, downloadThroughput: -1, uploadThroughput: -1 });
+  await network.send('Network.enable');
+  await delayResponses(1_000);
+  const loaded = page.waitForEvent('load');
+  await page.mouse.click(x + 5, y + 5);
+  await delay(250);
+  await page.mouse.click(x + 5, y + 5);
+  await loaded;
+  await delayResponses(0);
 }
 
 export function browserTests(world: World, internet: Internet): void {
@@ -94,6 +111,65 @@ export function browserTests(world: World, internet: Internet): void {
       }
       await page.context().close();
     }
+  });
+
+  test('a double click acts once and shows its result, and a reload repeats nothing', async () => {
+    const page = await newPage(browser);
+    page.setDefaultTimeout(20_000);
+    let posts = 0;
+    page.on('request', (request) => void (request.method() === 'POST' && (posts += 1)));
+    await page.goto(await world.invite('hasty'));
+    await page.getByLabel('Password').fill(password);
+    await clickTwice(page, 'Set password');
+    await page.getByText('"username":"hasty"').waitFor();
+
+    await page.goto(`${world.url}login/account`);
+    await page.getByLabel('Token name').fill('script');
+    await clickTwice(page, 'Create token');
+    const script = world.nobody().withToken(await page.locator('code').innerText());
+    await page.reload();
+    assert.equal(await page.locator('.notice').count(), 0);
+    // This is the second half of a double click that has begun on the previous page.
+    await page.getByRole('button', { name: 'Revoke script' }).hover();
+    await page.mouse.down({ clickCount: 2 });
+    await page.mouse.up({ clickCount: 2 });
+
+    await page.getByRole('link', { name: 'Change password' }).click();
+    await page.getByLabel('Current password').fill(password);
+    await page.getByLabel('New password').fill('a different phrase');
+    await clickTwice(page, 'Change password');
+    await page.getByRole('heading', { name: 'Password changed' }).waitFor();
+    await page.reload();
+    assert.deepEqual([await page.locator('.notice').count(), posts, await script.name()], [0, 3, 'hasty']);
+    await page.context().close();
+  });
+
+  test('a refused form keeps its values, and changes nothing for a user who has logged in since', async () => {
+    for (const name of ['careful', 'successor']) await world.user(name);
+    const page = await newPage(browser);
+    page.setDefaultTimeout(20_000);
+    await page.goto(`${world.url}login/account`);
+    await page.getByLabel('Name').fill('careful');
+    await page.getByLabel('Password').fill('mistyped');
+    await page.keyboard.press('Enter');
+    await page.getByRole('alert').waitFor();
+    await page.getByLabel('Password').fill(password);
+    await page.keyboard.press('Enter');
+
+    const values = { 'Token name': '"><b>', 'Days until it expires': '7' };
+    for (const [label, value] of Object.entries(values)) await page.getByLabel(label).fill(value);
+    await page.getByLabel('Role').selectOption('viewer');
+    await page.getByRole('button', { name: 'Create token' }).click();
+    await page.getByText('A name has at most').waitFor();
+    for (const [label, value] of Object.entries({ ...values, Role: 'viewer' }))
+      assert.equal(await page.getByLabel(label).inputValue(), value);
+
+    await page.request.post(`${world.url}login`, { form: { name: 'successor', password } });
+    await page.getByLabel('Token name').fill('script');
+    await page.keyboard.press('Enter');
+    await page.getByText('Nothing was changed, because successor has logged in').waitFor();
+    assert.equal(await page.getByRole('row').count(), 0);
+    await page.context().close();
   });
 
   test('the pages name the cluster, a button copies the token, and a form changes the password', async () => {
