@@ -46,7 +46,6 @@ const plugin: JupyterFrontEndPlugin<void> = {
     const role = PageConfig.getOption('regentRole');
     if (name === '') return;
     const link = Object.assign(document.createElement('a'), {
-      textContent: `${name} (${role})`,
       href: `${PageConfig.getBaseUrl()}login/account`,
       target: '_blank',
       title: 'Password, personal tokens and logout',
@@ -54,7 +53,7 @@ const plugin: JupyterFrontEndPlugin<void> = {
     const item = new Widget({ node: link });
     item.id = 'regent-user';
     app.shell.add(item, 'top', { rank: 1_000 });
-    void watchSession(app);
+    void watchSession(app, { name, role }, link);
     if (role === 'viewer') restrict(app, editors);
   },
 };

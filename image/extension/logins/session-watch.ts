@@ -1,4 +1,4 @@
-/** Tells the user when the session has ended, and reconnects the page after the next login. */
+/** Shows who is logged in, tells the user when that changes, and reconnects the page after the next login. */
 import type { JupyterFrontEnd } from '@jupyterlab/application';
 import { PageConfig } from '@jupyterlab/coreutils';
 import { ServerConnection, type Terminal } from '@jupyterlab/services';
@@ -6,11 +6,23 @@ import { request } from '../request.ts';
 
 const checkEveryMs = 5_000;
 
-/** Resolves to whether the browser is logged in, or to `null` if the server does not say. */
-const hasSession = (): Promise<boolean | null> =>
-  request('api/me?no_track_activity=1').then(
-    () => true,
-    (error: unknown) => (error instanceof ServerConnection.ResponseError && error.response.status === 403 ? false : null),
+interface User {
+  readonly name: string;
+  readonly role: string;
+}
+
+interface Me {
+  readonly identity: { readonly username: string };
+  readonly permissions: { readonly contents: readonly string[] };
+}
+
+const describe = ({ name, role }: User): string => `${name} (${role})`;
+
+/** Resolves to the browser's user, to `null` without a session, or to `undefined` if the server does not say. */
+const fetchUser = (): Promise<User | null | undefined> =>
+  request<Me>(`api/me?no_track_activity=1&permissions=${encodeURIComponent('{"contents":["write"]}')}`).then(
+    ({ identity, permissions }) => ({ name: identity.username, role: permissions.contents.includes('write') ? 'editor' : 'viewer' }),
+    (error: unknown) => (error instanceof ServerConnection.ResponseError && error.response.status === 403 ? null : undefined),
   );
 
 /**
@@ -37,25 +49,43 @@ function reconnectTerminals({ shell }: JupyterFrontEnd): void {
   }
 }
 
-export async function watchSession(app: JupyterFrontEnd): Promise<void> {
+/** @param opener the user who opened the page */
+export async function watchSession(app: JupyterFrontEnd, opener: User, label: HTMLElement): Promise<void> {
   // JupyterLab's notifications load their code on first use, which needs a session.
   const banner = Object.assign(document.createElement('div'), { id: 'regent-logged-out', role: 'alert' });
   // Another tab keeps this one's unsaved changes. It ends on the account page, so that no second JupyterLab opens.
   const link = Object.assign(document.createElement('a'), {
     textContent: 'Log in',
-    href: `${PageConfig.getBaseUrl()}login/account`,
+    href: `${PageConfig.getBaseUrl()}login?next=${encodeURIComponent(`${new URL(PageConfig.getBaseUrl()).pathname}login/account`)}`,
     target: '_blank',
   });
-  banner.append('Your session has ended. ', link);
+  const message = document.createTextNode('');
+  const dismiss = Object.assign(document.createElement('button'), { textContent: 'Dismiss' });
+  banner.append(message, link, dismiss);
   const waiting: (() => void)[] = [];
+  label.textContent = describe(opener);
+  /** The page goes on as this user without a banner. */
+  let accepted = label.textContent;
+  let hadAccess = true;
+  dismiss.onclick = () => {
+    accepted = label.textContent;
+    banner.remove();
+  };
 
   async function check(): Promise<void> {
-    const isLoggedIn = await hasSession();
-    if (isLoggedIn === false && !banner.isConnected) document.body.append(banner);
-    if (isLoggedIn !== true) return;
-    if (banner.isConnected) reconnectTerminals(app);
-    banner.remove();
-    for (const resume of waiting.splice(0)) resume();
+    const user = await fetchUser();
+    if (user === undefined) return;
+    label.textContent = user === null ? 'Logged out' : describe(user);
+    const hasAccess = user !== null && (user.role === 'editor' || opener.role === 'viewer');
+    const text = user === null ? 'Your session has ended. ' : `You are now ${describe(user)}${hasAccess ? '' : ', and cannot save'}. `;
+    // A screen reader announces every change.
+    if (message.data !== text) message.data = text;
+    dismiss.hidden = !hasAccess;
+    if (label.textContent === accepted) banner.remove();
+    else if (!banner.isConnected) document.body.append(banner);
+    if (hasAccess && !hadAccess) reconnectTerminals(app);
+    hadAccess = hasAccess;
+    if (hasAccess) for (const resume of waiting.splice(0)) resume();
   }
 
   holdKernelProbes(app.serviceManager.serverSettings, () => {

@@ -49,7 +49,11 @@ const healthLevels = { healthy: 'good', changing: 'neutral', degraded: 'warning'
 export const unanswered: Section = { label: 'Cluster unreachable', level: 'warning', details: ['Jupyter does not answer. Retrying.'] };
 
 export function refused(httpStatus: number): Section {
-  return { label: 'Cluster unknown', level: 'neutral', details: [`Jupyter answered with status ${httpStatus}. Reload the page.`] };
+  const detail =
+    httpStatus === 403
+      ? 'You are logged out. Log in again in another tab, so that this page keeps your edits.'
+      : `Jupyter answered with status ${httpStatus}. Retrying.`;
+  return { label: 'Cluster unknown', level: 'neutral', details: [detail] };
 }
 
 export function sectionsOf(status: Status, isPython: boolean): readonly Section[] {

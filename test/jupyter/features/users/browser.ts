@@ -4,6 +4,7 @@ import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { after, before, test } from 'node:test';
 import type { Browser, Page } from 'playwright-core';
+import { until } from '../../../support/deadline.ts';
 import { slow } from '../../../support/tags.ts';
 import { password } from './client.ts';
 import { startGlewlwyd } from './glewlwyd.ts';
@@ -113,6 +114,59 @@ export function browserTests(world: World): void {
       () => page.request.get(`${world.url}logout`),
       (tab) => logIn(tab, 'returner'),
     );
+    await page.context().close();
+  });
+
+  test('after a logout, Back leads to the login page from the reports and from a file', async () => {
+    await (await world.user('leaver')).save('figures.txt', 'the figures');
+    const page = await newPage(browser);
+    page.setDefaultTimeout(30_000);
+    await page.goto(`${world.url}login/account`);
+    await logIn(page, 'leaver');
+    await page.getByRole('heading', { name: 'Account' }).waitFor();
+    for (const path of ['reports', 'files/figures.txt', 'login/account']) assert.equal((await page.goto(world.url + path))?.status(), 200);
+    await page.getByRole('link', { name: 'Log out' }).click();
+    await page.getByRole('heading', { name: 'Log in' }).waitFor();
+    for (const path of ['login/account', 'files/figures.txt', 'reports']) {
+      await page.goBack();
+      await page.getByRole('heading', { name: 'Log in' }).waitFor();
+      assert.equal(new URL(page.url()).searchParams.get('next'), world.base + path);
+    }
+    await page.context().close();
+  });
+
+  test('an open page shows who is logged in now, and advises no reload', async () => {
+    await Promise.all([world.user('opener'), world.user('colleague'), world.user('onlooker', 'viewer')]);
+    const page = await newPage(browser);
+    page.setDefaultTimeout(60_000);
+    const switchTo = (name: string) => page.request.post(`${world.url}login`, { form: { name, password }, maxRedirects: 0 });
+    const [label, banner] = [page.locator('#regent-user'), page.locator('#regent-logged-out')];
+    await switchTo('opener');
+    await page.goto(`${world.url}lab`);
+    await label.getByText('opener (editor)').waitFor();
+    await page.request.get(`${world.url}logout`);
+    await label.getByText('Logged out').waitFor();
+    // The refused requests may have opened dialogs, behind which this one would wait.
+    await page.locator('.regent-Status').dispatchEvent('click');
+    const advice = page.getByText('Log in again in another tab');
+    await until('the status bar gives its advice', async () => {
+      if (!(await page.locator('.regent-StatusDetails').isVisible())) await page.keyboard.press('Escape');
+      return advice.isVisible();
+    });
+    await page.keyboard.press('Escape');
+
+    await switchTo('onlooker');
+    await banner.getByText('You are now onlooker (viewer), and cannot save').waitFor();
+    assert.equal(await label.innerText(), 'onlooker (viewer)');
+    const [tab] = await Promise.all([page.context().waitForEvent('page'), banner.getByRole('link', { name: 'Log in' }).click()]);
+    await logIn(tab, 'opener');
+    await tab.getByRole('heading', { name: 'Account' }).waitFor();
+    await tab.close();
+    await banner.waitFor({ state: 'detached' });
+
+    await switchTo('colleague');
+    await banner.getByRole('button', { name: 'Dismiss' }).click();
+    assert.deepEqual([await label.innerText(), await banner.count()], ['colleague (editor)', 0]);
     await page.context().close();
   });
 
