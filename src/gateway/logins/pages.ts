@@ -158,7 +158,8 @@ export function accountPage({ baseUrl, name, role, hasPassword, tokens, newToken
 <a href="${baseUrl}logout">Log out</a></nav><h2>Personal tokens</h2>${newToken !== undefined && created}
 ${rows.length > 0 && table}${form}
 <label>Token name <input name="name" value="${sent?.get('name') ?? ''}" maxlength="64" required></label>
-<label>Days until it expires <input name="days" type="number" min="1" max="${maxTokenDays}" value="${sent?.get('days') ?? 30}" required></label>
+<label>Days until it expires
+<input name="days" type="number" min="1" max="${maxTokenDays}" value="${sent?.get('days') ?? 30}" required></label>
 <label>Role <select name="role">${role === 'editor' && markup`<option>editor`}
 <option${sent?.get('role') === 'viewer' && markup` selected`}>viewer</select></label>
 <button>Create token</button></form>`;

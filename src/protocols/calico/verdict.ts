@@ -1,6 +1,6 @@
 /**
- * Evaluates Calico's policies for a TCP connection over IPv4 (Calico documentation, "Tiers", "Global network policy"). A condition that cannot be
- * evaluated here, such as a source port, is resolved in favour of allowing the traffic.
+ * Evaluates Calico's policies for a TCP connection over IPv4 (Calico documentation, "Tiers", "Global network policy"). A condition that
+ * cannot be evaluated here, such as a source port, is resolved in favour of allowing the traffic.
  */
 import { isWithin } from './ipam.ts';
 import { profileOf, type EntityRule, type PolicySpec, type ProfileSpec, type Resource, type Rule } from './resources.ts';
