@@ -13,6 +13,7 @@ No file stays open, because a kernel with open files does not survive a remount.
 
 import errno
 import hashlib
+import mmap
 import os
 import pickle
 import socket
@@ -64,7 +65,7 @@ class Store:
         data = _encode(head)
         data += bytes(-len(data) % HEAD_BLOCK_BYTES)
         try:
-            _write(self.head_path, data)
+            _overwrite(self.head_path, data)
         except OSError:
             # The previous head would vouch for outdated values.
             try:
@@ -191,6 +192,17 @@ def _outlasting_outage(write: Callable[[], None]) -> None:
 
 def _chunks(snapshot: Snapshot) -> Iterable[Chunk]:
     return (chunk for entry in (snapshot.entries | snapshot.older).values() for chunk in entry.pickle + entry.arrays)
+
+
+def _overwrite(path: Path, data: bytes) -> None:
+    try:
+        _write(path, data)
+    except OSError as error:
+        if error.errno != errno.EFBIG or path.stat().st_size < len(data):
+            raise
+        # A local cluster with a full disk refuses every write call, even one that needs no space. That does not apply to a mapping.
+        with path.open("r+b") as file, mmap.mmap(file.fileno(), len(data)) as mapping:
+            mapping.write(data)
 
 
 def _write(path: Path, data: bytes | memoryview, sync: bool = False) -> None:
