@@ -10,7 +10,7 @@ from functools import partial
 
 from regent_jupyter.container.author import author
 from regent_jupyter.container.settings import versions_bytes
-from regent_jupyter.container.share import is_outage
+from regent_jupyter.container.share import is_outage, reserved_bytes
 from regent_jupyter.contents import trees
 from regent_jupyter.contents.access import Access, attributes_of, recorded_access
 from regent_jupyter.contents.staging import staged_path
@@ -37,6 +37,8 @@ class Deletions:
 
     def can_keep(self, paths: list[str]) -> bool:
         """Whether the trash is known to have room for all of these files and folders."""
+        if reserved_bytes():
+            return False
         with self._store.open():
             room = min(retention.max_folder_bytes(versions_bytes()), spare_bytes() - SLACK_BYTES)
         deadline = time.monotonic() + WAIT_S
@@ -67,8 +69,8 @@ class Deletions:
                 deletion = deletion_of(self._store.ids.new(), now_ms(), path, status)._replace(author=author.get())
                 versions = [each for each in index.versions.values() if not each.deletion and is_within(each.path, path)]
                 versions = [each._replace(deletion=deletion.id) for each in versions]
-                # On a full share, users delete in order to free space.
-                if not is_kept(deletion.size) or spare_bytes() < 0:
+                # On a full share, users delete in order to free space, or inodes.
+                if not is_kept(deletion.size) or spare_bytes() < 0 or reserved_bytes():
                     trees.require_removable(source)
                     index.record(versions)
                     return False
