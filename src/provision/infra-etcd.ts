@@ -31,7 +31,6 @@ export interface InfraEtcd {
   readonly dataDir: string;
   /** PEM files. `server` holds a certificate and its key. Clients and peers need a certificate from `ca`. */
   readonly tls: { readonly ca: string; readonly server: string };
-  readonly fsync: boolean;
   /** Set for one of several members, which reads the others from `ETCD_INITIAL_CLUSTER`. */
   readonly memberName?: string;
 }
@@ -39,7 +38,7 @@ export interface InfraEtcd {
 export const infraClientUrl = (address: string): string => `https://${address}:2379`;
 export const infraPeerUrl = (address: string): string => `https://${address}:2380`;
 
-export function infraEtcdProgram({ executable, address, dataDir, tls, fsync, memberName }: InfraEtcd): Program {
+export function infraEtcdProgram({ executable, address, dataDir, tls, memberName }: InfraEtcd): Program {
   const client = infraClientUrl(address);
   const peer = infraPeerUrl(address);
   return {
@@ -61,7 +60,6 @@ export function infraEtcdProgram({ executable, address, dataDir, tls, fsync, mem
         'bcrypt-cost': 4,
         'log-level': 'warn',
       }),
-      ...(fsync ? [] : ['--unsafe-no-fsync']),
       ...['', 'peer-'].flatMap((side) => [
         `--${side}client-cert-auth`,
         `--${side}trusted-ca-file=${tls.ca}`,

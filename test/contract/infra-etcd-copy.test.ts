@@ -1,15 +1,21 @@
 /** After a power loss, an infra etcd keeps its own files if they are intact, and is otherwise restored from its copy. */
 import assert from 'node:assert/strict';
-import { cpSync, existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, describe, test } from 'node:test';
 import { openEtcdAuthority } from '../../src/adapters/etcd/authority.ts';
 import { createEtcdJsonClient } from '../../src/adapters/clients/etcd-json.ts';
 import { snapshotInfraEtcd, repairInfraEtcd } from '../../src/targets/local/control-plane/infra-etcd-snapshot.ts';
 import { memorySecrets } from '../support/memory-secrets.ts';
 import { stopEtcdProcess, eventually, etcdctl, spawnEtcd } from './ports/real-etcd.ts';
-import { noEtcd } from './servers.ts';
+import { noEtcd, start } from './servers.ts';
+import { localInfraEtcd } from '../../src/targets/local/control-plane/control-plane.ts';
+import { createInfraCertificates, infraEtcdOf } from '../../src/targets/local/control-plane/infra-etcd.ts';
+import type { LocalCluster } from '../../src/targets/local/description.ts';
+import type { LocalSettings } from '../../src/targets/local/settings/settings.ts';
+import { command, tryCommand } from '../../src/util/process.ts';
+import { ci } from '../support/tags.ts';
 
 describe('an infra etcd after a power loss', { skip: noEtcd }, async () => {
   const address = '127.60.1.10';
@@ -53,20 +59,51 @@ describe('an infra etcd after a power loss', { skip: noEtcd }, async () => {
   };
   const repair = () => repairInfraEtcd(folder, peerUrl, etcdctl);
 
-  test('keeps its data if its database is intact, even if its log is torn', async () => {
+  test('keeps the unsynced data of an earlier release if its database is intact, even if its log is torn', async () => {
     assert.equal(await repair(), null, 'there is none yet');
     await put('one');
+    renameSync(join(folder, 'infra-etcd.snapshot'), join(folder, 'infra-etcd.copy'));
     reboot();
     for (const log of readdirSync(join(data(), 'member/wal'))) writeFileSync(join(data(), 'member/wal', log), 'torn');
     assert.equal(await repair(), null);
     assert.equal(await read(), 'one');
+    assert.ok(!existsSync(join(folder, 'infra-etcd.copy')), 'the next repair must keep the log');
+  });
+
+  test('keeps a write that it has acknowledged just before', { ...ci, skip: process.getuid?.() !== 0 && 'needs root' }, async () => {
+    const [stateDir, disk, cut] = [join(folder, 'state'), join(folder, 'disk'), join(folder, 'cut')];
+    const cluster = { name: 'cut', runDir: folder, stateDir, hostAddress: address } as LocalCluster;
+    const [program = '', ...args] = localInfraEtcd(cluster, { etcdProgram: join(dirname(etcdctl), 'etcd') } as LocalSettings).command;
+    createInfraCertificates(cluster);
+    const { login: _, ...servers } = infraEtcdOf(cluster, 'root');
+    const client = createEtcdJsonClient(servers, 5_000);
+    async function boot(image: string, work: () => Promise<unknown>): Promise<void> {
+      await command('mount', ['-o', 'loop', image, stateDir]);
+      await using unmount = new AsyncDisposableStack();
+      unmount.defer(async () => void (await tryCommand('umount', [stateDir])));
+      rmSync(join(stateDir, 'infra-etcd.boot'), { force: true });
+      assert.equal(await repairInfraEtcd(stateDir, peerUrl, etcdctl), null);
+      const etcd = start(program, args);
+      unmount.defer(async () => void (etcd.child.kill('SIGKILL'), await etcd.ended));
+      await eventually(() => client.get('ready'));
+      await work();
+    }
+    await command('sh', ['-ec', 'mkdir "$1"; truncate -s 256M "$2"; mkfs.ext4 -q "$2"', 'sh', stateDir, disk]);
+    await boot(disk, async () => {
+      await client.put('user', 'present');
+      await snapshotInfraEtcd(stateDir, servers, etcdctl);
+      await client.put('user', 'removed');
+      // The image has only what the file system has written to its device.
+      await command('cp', ['--sparse=always', disk, cut]);
+    });
+    await boot(cut, async () => assert.equal((await client.get('user'))?.value, 'removed'));
   });
 
   test('is restored from the copy if its database is corrupt, which is reported', async () => {
     await put('one');
     reboot();
     corruptDatabase();
-    assert.match((await repair()) ?? '', /^a power loss corrupted the infra etcd: restored its copy of 20.*Z$/);
+    assert.match((await repair()) ?? '', /^the infra etcd is corrupt: restored its copy of 20.*Z$/);
     assert.equal(await read(), 'one');
     assert.equal(await repair(), null, 'once');
   });
@@ -75,7 +112,7 @@ describe('an infra etcd after a power loss', { skip: noEtcd }, async () => {
     await put('one');
     reboot();
     corruptDatabase();
-    writeFileSync(join(folder, 'infra-etcd.copy'), 'torn');
+    writeFileSync(join(folder, 'infra-etcd.snapshot'), 'torn');
     assert.match((await repair()) ?? '', /it starts empty, with a new token and new keys/);
     assert.ok(!existsSync(data()));
   });

@@ -57,8 +57,6 @@ export function localInfraEtcd(cluster: LocalCluster, { etcdProgram }: LocalSett
     address: cluster.hostAddress,
     dataDir: join(cluster.stateDir, 'infra-etcd'),
     tls: infraTlsFiles(cluster.runDir),
-    // A busy disk must not stall the cluster. infra-etcd-snapshot.ts handles the risk of corruption.
-    fsync: false,
   });
 }
 

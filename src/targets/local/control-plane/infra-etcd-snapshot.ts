@@ -1,11 +1,12 @@
 /**
- * The local infra etcd runs without fsync, so that a busy disk cannot stall the cluster. Its data survives a process crash, but a power
- * loss may corrupt it. A snapshot is therefore saved every minute, and `up` restores it if the data is corrupt.
+ * The local infra etcd syncs its log, so it recovers from a power loss by itself. It has no replica, so a snapshot is saved every minute,
+ * which `up` restores if the database is corrupt. Releases up to 0.8.0 did not sync, so their log cannot be trusted after a reboot.
  */
 import { existsSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { endpointsOf, accessOf, type EtcdServers } from '../../../adapters/calico/datastore.ts';
 import { MachineError } from '../../../domain/errors.ts';
+import { syncFolder } from '../../../util/files.ts';
 import { command, tryCommand } from '../../../util/process.ts';
 
 const copyEveryMs = 60_000;
@@ -14,7 +15,9 @@ const bootId = '/proc/sys/kernel/random/boot_id';
 
 const pathsIn = (stateDir: string) => ({
   data: join(stateDir, 'infra-etcd'),
-  copy: join(stateDir, 'infra-etcd.copy'),
+  copy: join(stateDir, 'infra-etcd.snapshot'),
+  /** The snapshot of a release that did not sync. It exists only if such a release ran last, also after a rollback. */
+  unsyncedCopy: join(stateDir, 'infra-etcd.copy'),
   boot: join(stateDir, 'infra-etcd.boot'),
   mended: join(stateDir, 'infra-etcd.mended'),
   former: join(stateDir, 'infra-etcd.former'),
@@ -48,7 +51,17 @@ export function etcdctlOptions(servers: EtcdServers): readonly string[] {
   return ['--endpoints', endpointsOf(servers).join(), ...tls];
 }
 
+/** Records that the data is synced from now on. */
+function adoptUnsyncedCopy(stateDir: string): void {
+  const { copy, unsyncedCopy } = pathsIn(stateDir);
+  if (!existsSync(unsyncedCopy)) return;
+  renameSync(unsyncedCopy, copy);
+  syncFolder(stateDir);
+}
+
 export async function snapshotInfraEtcd(stateDir: string, servers: EtcdServers, etcdctl: string): Promise<void> {
+  // An upgrade of a running cluster does not pass through `repairInfraEtcd`.
+  adoptUnsyncedCopy(stateDir);
   // etcdctl syncs the new snapshot to disk before it replaces the previous one.
   await command(etcdctl, [...etcdctlOptions(servers), 'snapshot', 'save', pathsIn(stateDir).copy]);
 }
@@ -67,18 +80,22 @@ export async function repairInfraEtcd(stateDir: string, peerUrl: string, etcdctl
   const current = readFileSync(bootId, 'utf8');
   const canSkipCheck = !existsSync(data) || (existsSync(boot) && readFileSync(boot, 'utf8') === current);
   const warning = canSkipCheck ? null : await replaceIfCorrupt(stateDir, peerUrl, etcdctl);
+  adoptUnsyncedCopy(stateDir);
   writeFileSync(boot, current);
   return warning;
 }
 
 async function replaceIfCorrupt(stateDir: string, peerUrl: string, etcdctl: string): Promise<string | null> {
-  const { data, copy, mended, former } = pathsIn(stateDir);
+  const { data, copy: syncedCopy, unsyncedCopy, mended, former } = pathsIn(stateDir);
+  const copy = existsSync(unsyncedCopy) ? unsyncedCopy : syncedCopy;
   const own = join(data, 'member/snap/db');
   const source = (await isValidDatabase(own, etcdctl)) ? own : (await isValidDatabase(copy, etcdctl)) ? copy : null;
   for (const leftover of [mended, former]) rmSync(leftover, { recursive: true, force: true });
+  // The log has writes that the database lacks.
+  if (source === own && copy === syncedCopy) return null;
   if (source !== null) {
     const member = ['--name', 'infra', '--initial-cluster', `infra=${peerUrl}`, '--initial-advertise-peer-urls', peerUrl];
-    // A power loss may have truncated the write-ahead log, so even an intact database is restored with a new one.
+    // A power loss may have truncated an unsynced log, so even an intact database is restored with a new one.
     await command(etcdctl, ['snapshot', 'restore', source, '--skip-hash-check', '--data-dir', mended, ...member]);
   }
   renameSync(data, former);
@@ -86,8 +103,8 @@ async function replaceIfCorrupt(stateDir: string, peerUrl: string, etcdctl: stri
   rmSync(former, { recursive: true });
   if (source === own) return null;
   return source === null
-    ? 'a power loss corrupted the infra etcd and its copy: it starts empty, with a new token and new keys'
-    : `a power loss corrupted the infra etcd: restored its copy of ${statSync(copy).mtime.toISOString().slice(0, 19)}Z`;
+    ? 'the infra etcd and its copy are corrupt: it starts empty, with a new token and new keys'
+    : `the infra etcd is corrupt: restored its copy of ${statSync(copy).mtime.toISOString().slice(0, 19)}Z`;
 }
 
 /** @throws {MachineError} if etcdctl did not finish, which says nothing about the file: the caller deletes a corrupt one */

@@ -33,7 +33,6 @@ function memberUnit({ deployment: { name, version }, host, paths }: Placement): 
     address: host.meshAddress,
     dataDir: etcdDataFolder(paths),
     tls: { ca, server: etcdMember },
-    fsync: true,
     memberName: memberName(host),
   });
   // The election timeout is short: a new leader also extends all leases by it, so it delays a failover more than once.
