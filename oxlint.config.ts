@@ -118,6 +118,36 @@ type Pattern = { readonly message: string; readonly allowTypeImports?: boolean; 
   | { readonly group: string[] }
 );
 
+/** A daemon or a gateway that waits for a mount stops every failover, so their code has no direct access to files. */
+const noFileAccess: readonly Pattern[] = [
+  { regex: '^node:fs(/promises)?$|/util/files\\.ts$' },
+  { regex: '/util/own-paths\\.ts$', importNames: ['readFileBlocking'] },
+].map((pattern) => ({
+  ...pattern,
+  allowTypeImports: true,
+  message: 'A path that the user names may hang. Use util/user-paths.ts or util/file-cache.ts, or add this file to accessesFiles.',
+}));
+/** For each module with that rule, the files that are exempt. */
+const accessesFiles: Record<string, readonly string[]> = {
+  adapters: [
+    // Only commands and the hosts' other services run these.
+    'backup/{restore-folder,restore-share}',
+    'docker/command-runner',
+    'egress/router/*',
+    'mesos-containerizer/{engine,enter}',
+    // These use only /proc, or Regent's own folders.
+    '{disk-waits,load-counters,local-addresses,processes}',
+    'ssh/scripts',
+    'store/lock-holder',
+    'tls/own-certificate',
+    // It writes the key file only while a daemon starts.
+    'store/key-file',
+  ],
+  // The kernel looks up a UNIX socket's path in the calling thread, so no child process can protect `socket` or the relay.
+  daemon: ['features/{login-key-delivery,socket-listener}'],
+  gateway: ['{handover,local-cluster,relay}', 'logins/{directory,pages,passwords}'],
+};
+
 function importPatterns(module: string): Pattern[] {
   const allowed = mayImport[module] ?? [];
   const types = mayImportTypes[module] ?? [];
@@ -132,6 +162,7 @@ function importPatterns(module: string): Pattern[] {
     ...(path === undefined ? [] : [{ group: [`**/${partly}/**`, `!**/${path}`, `!**/${path}/**`], message }]),
     ...types.map((other) => ({ regex: `${up}${other}/`, allowTypeImports: true, message: `Import only types of src/${other}.` })),
     ...(knowInspector.includes(module) ? [] : [{ regex: '^#inspector/', allowTypeImports: module === 'machines', message }]),
+    ...(module in accessesFiles ? noFileAccess : []),
     ...(pure.includes(module) ? [{ regex: '^(node:|fs$|os$|net$|http$|timers)', message: 'I/O is done by actors.' }] : []),
     ...(clockless.includes(module) ? [{ regex: '^node:(timers|perf_hooks)', message: 'Time comes from the injected clock.' }] : []),
   ];
@@ -139,7 +170,11 @@ function importPatterns(module: string): Pattern[] {
 
 /** For a file that several overrides match, the last one's patterns replace the others. */
 function restrict(files: readonly string[], module: string, ...further: readonly Pattern[]): OxlintOverride {
-  return { files: [...files], rules: { 'no-restricted-imports': ['error', { patterns: [...importPatterns(module), ...further] }] } };
+  return restrictTo(files, [...importPatterns(module), ...further]);
+}
+
+function restrictTo(files: readonly string[], patterns: readonly Pattern[]): OxlintOverride {
+  return { files: [...files], rules: { 'no-restricted-imports': ['error', { patterns: [...patterns] }] } };
 }
 
 const filesOf = (module: string): readonly string[] => [`src/${module}/**`, `src/${module}.ts`];
@@ -153,6 +188,16 @@ const layers: OxlintOverride[] = [
   restrict(['src/daemon/features/network-policy.ts'], 'daemon', noUnfencedAdapter(['calico/remove-policies']), noOpenAdapters),
   ...Object.entries(opensAdapters).map(([file, further]) =>
     restrict([`src/daemon/${file}.ts`], 'daemon', noCalico, noUnfencedAdapter(further), noOpenAdapters),
+  ),
+  ...Object.entries(accessesFiles).map(([module, files]) =>
+    restrictTo(
+      files.map((file) => `src/${module}/${file}.ts`),
+      [
+        ...importPatterns(module).filter((pattern) => !noFileAccess.includes(pattern)),
+        ...(hasNoCalico.includes(module) ? [noCalico] : []),
+        ...(module === 'daemon' ? [noUnfencedAdapter(), noOpenAdapters] : []),
+      ],
+    ),
   ),
   ...clockless.map((module): OxlintOverride => ({
     files: [...filesOf(module), ...(module === 'sim' ? [simulationRuns] : [])],

@@ -269,7 +269,7 @@ backup-interval: 1d
 # (a 24-hour time and UTC or a named time zone, such as "02:30 UTC" or "02:30 Europe/Berlin")
 #backup-time: TIME
 
-# backups to keep
+# scheduled backups to keep
 # (all, or a count from 1 to 10000, or an age of at least a day, such as 30d)
 backup-keep: 14
 

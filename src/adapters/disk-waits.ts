@@ -7,6 +7,7 @@ import { open } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { attempt } from '../util/attempt.ts';
 import { tryRead } from '../util/files.ts';
+import { isOwnPath } from '../util/own-paths.ts';
 
 /** An idle rotating disk needs less than half of this. */
 const slowWriteMs = 100;
@@ -15,10 +16,10 @@ const minPressureMs = 500;
 /** O_TMPFILE of open(2): the file has no name, and disappears when it is closed. */
 const unnamedFile = 0o20000000 | constants.O_DIRECTORY | constants.O_WRONLY;
 
-/** A server's data folder, or else that of the key file, which on a local cluster is the state folder. */
+/** A server's data folder, or a local cluster's state folder, which holds its key file. Never a folder that the user names. */
 export function probeFolder(clusterName: string, keyFile: string): string {
   const isWritable = (folder: string): boolean => attempt(() => (accessSync(folder, constants.W_OK), true)) === true;
-  return [`/var/lib/regent-${clusterName}`, dirname(keyFile)].find(isWritable) ?? '/var/tmp';
+  return [`/var/lib/regent-${clusterName}`, dirname(keyFile)].filter(isOwnPath).find(isWritable) ?? '/var/tmp';
 }
 
 export async function writeProbe(folder: string): Promise<void> {

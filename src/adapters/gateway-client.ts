@@ -1,7 +1,7 @@
 /** An HTTP client for the gateway, for programs on this machine. */
-import { readFileSync } from 'node:fs';
 import { Agent as SocketAgent } from 'node:https';
 import { Agent, fetch, request, type RequestInit, type Response } from 'undici';
+import { readCachedFile } from '../util/file-cache.ts';
 
 export class GatewayClient {
   /** Jupyter's URL, without a trailing slash. */
@@ -23,7 +23,7 @@ export class GatewayClient {
     const tls =
       certFile === undefined
         ? null
-        : { ca: readFileSync(certFile), rejectUnauthorized, allowPartialTrustChain: true, checkServerIdentity: () => undefined };
+        : { ca: readCachedFile(certFile).content, rejectUnauthorized, allowPartialTrustChain: true, checkServerIdentity: () => undefined };
     this.socketOptions = tls === null ? {} : { agent: new SocketAgent(tls) };
     this.#agent = new Agent(tls === null ? {} : { connect: tls });
   }

@@ -1,7 +1,7 @@
 /** Every route of the API. Each module in routes/ is listed here. */
 import type { AnyRoute } from './route.ts';
 import { getTokens, issueCredentials, openInspectorTunnel, openSshTunnel, revokeCredentials, signSshKey } from './routes/access.ts';
-import { createBackup, listBackups } from './routes/backups.ts';
+import { createBackup, listBackups, removeBackup } from './routes/backups.ts';
 import { getDescription, getStatus, sendOrder, tearDown } from './routes/cluster.ts';
 import { getSettings, listAgents, readLog, verifyCluster } from './routes/diagnostics.ts';
 import { getHistory, getIncidentRecording, startSwitchover } from './routes/failovers.ts';
@@ -37,6 +37,7 @@ export const routes: readonly AnyRoute[] = [
   verifyCluster,
   createBackup,
   listBackups,
+  removeBackup,
   ...Object.values(jobRoutes),
   rotateKeys,
   rotateTokens,

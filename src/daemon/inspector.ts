@@ -1,6 +1,5 @@
 /** Attaches the inspector to the daemon, and derives the facts that it and the status show. */
 import { randomUUID } from 'node:crypto';
-import { readFileSync } from 'node:fs';
 import type { Logger } from 'pino';
 import { attachInspector } from '#inspector/attach.ts';
 import { realClock as clock } from '#inspector/real-clock.ts';
@@ -16,6 +15,7 @@ import type { ClusterFacts } from '../inspector/facts.ts';
 import { createGateways } from '../inspector/gateways.ts';
 import { isQuiet } from '../inspector/health.ts';
 import { eventSchemas } from '../machines/shared/event-schemas.ts';
+import { readCachedFile } from '../util/file-cache.ts';
 import { TlsFiles } from '../util/tls-files.ts';
 import type { Adapters } from './adapters.ts';
 import type { ClusterActor } from './cluster-logic.ts';
@@ -67,7 +67,13 @@ export function createInspection(settings: DaemonSettings, adapters: Adapters, l
     title: settings.name,
     source: 'daemon',
     token: inspectorToken,
-    secrets: [jupyterToken, cookieSecret, ...authority.secrets, etcdAuthority.privateKey, readFileSync(settings.keyFile, 'utf8')],
+    secrets: [
+      jupyterToken,
+      cookieSecret,
+      ...authority.secrets,
+      etcdAuthority.privateKey,
+      readCachedFile(settings.keyFile).content.toString(),
+    ],
     control: controlToken === null ? null : { token: controlToken, schemas: eventSchemas },
     ...builtPage(settings.name),
     rewrite: (text) => nameHints(text, settings.name),

@@ -1,12 +1,12 @@
 /** The gateway is a separate process, so that it keeps serving without a daemon. */
 import { randomUUID, type KeyObject } from 'node:crypto';
-import { readFileSync } from 'node:fs';
 import { BlockList } from 'node:net';
 import { parseArgs } from 'node:util';
 import { announceAddresses } from '../adapters/clients/client-addresses.ts';
 import { restartIfCompiled } from '../util/compile-cache.ts';
 import { parseListen, whyTlsIsRequired } from '../domain/settings.ts';
 import { attempt } from '../util/attempt.ts';
+import { cacheUserFiles, readCachedFile } from '../util/file-cache.ts';
 import { createLogger } from '../util/logger.ts';
 import { publicKeyOf } from '../protocols/signed-json.ts';
 import { serveMetrics } from '../util/metrics-server.ts';
@@ -140,6 +140,8 @@ function readTls(): TlsFiles | null {
   }
 }
 
+const files = [certFile, keyFile, access['etcd-ca'], access['etcd-cert'], access['etcd-key'], access['etcd-login'], access['login-key']];
+await cacheUserFiles({ required: files }, log);
 const tls = readTls();
 const endpoints = {
   endpoints: (local?.options.etcd ?? etcd).split(','),
@@ -152,7 +154,7 @@ const endpoints = {
 /** Creates the login gate if there is a login key. `regent gateway` passes it in the environment, because it has no folder for a file. */
 async function openGate(): Promise<Gate | undefined> {
   const file = access['login-key'];
-  const key = file === undefined ? process.env['GATEWAY_LOGIN_KEY'] : (attempt(() => readFileSync(file, 'utf8').trim()) ?? '');
+  const key = file === undefined ? process.env['GATEWAY_LOGIN_KEY'] : (attempt(() => readCachedFile(file).content.toString().trim()) ?? '');
   if (key === undefined) return undefined;
   if (!/^[0-9a-f]{64}$/.test(key)) refuse('--login-key: the file is unreadable, or does not contain a key');
   const { Gate } = await import('./logins/gate.ts');
@@ -208,7 +210,7 @@ const tlsWatch = tls?.watch({
   },
   onReject: (error) => log('new certificate rejected; the previous one stays in use', { error }),
 });
-process.on('SIGHUP', () => tlsWatch?.check());
+process.on('SIGHUP', () => void tlsWatch?.check());
 
 proxy.server.on('error', (error) => {
   process.stderr.write(`the gateway cannot listen at ${listen}: ${error.message}\n`);

@@ -1,6 +1,6 @@
 import type { Backup, BackupHistory, BackupJob, BackupResult } from '../domain/backup/backups.ts';
 
-/** The backup repositories, and the record of the latest results. An aborted call settles once it has stopped using the repository. */
+/** The backup repositories, and the record of the latest results. A call may never settle, even after it is aborted. */
 export interface BackupStore {
   /** `null` if there is no readable record. */
   loadHistory(): Promise<BackupHistory | null>;

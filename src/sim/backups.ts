@@ -19,6 +19,8 @@ const healthWaitMs = 3 * minuteMs;
 const stallMs = 60 * minuteMs;
 /** A minute for noticing a step of the clock, and time for the store. */
 const marginMs = 100_000;
+/** This long after an interruption, restic has had SIGKILL. Even if it has not exited, it can no longer change the repository. */
+const killMs = 4_000;
 const repository = '/backups';
 
 /** What backups observe of the cluster. */
@@ -105,7 +107,8 @@ export class SimBackups {
     if (this.#wallMs - (this.#newest?.atMs ?? 0) > (intervalMs ?? 0) + marginMs) return 'backups have not resumed';
     if (this.history?.lastSuccess == null || (this.#active.call === null && isFailing(this.#active.actor.getSnapshot().context.history)))
       return 'a failure is still reported';
-    return this.backups.length > Number(keep) + 1 ? `${this.backups.length} backups are kept` : null;
+    const kept = this.backups.filter(({ isScheduled }) => isScheduled).length;
+    return kept > Number(keep) + 1 ? `${kept} scheduled backups are kept` : null;
   }
 
   #stepClock(byMs: number): void {
@@ -206,27 +209,40 @@ export class SimBackups {
       signal.throwIfAborted();
       if (isStruck(0.02)) throw new Error('restic failed');
     };
+    /** A call that waits for a frozen mount never returns. */
+    const hang = (signal: AbortSignal, deadlineMs: number): Promise<never> => {
+      void pause(deadlineMs + minuteMs).then(() => signal.aborted || violated('a backup hangs, and no failure is reported'));
+      return new Promise(() => undefined);
+    };
     const useRepository = async <T>(isScheduled: boolean, signal: AbortSignal, use: () => Promise<T>): Promise<T> => {
       signal.throwIfAborted();
       if (daemon().call !== null) violated('a daemon runs two backups at once');
       daemon().call = { isScheduled, signal };
-      return use().finally(() => (daemon().call = null));
+      const release = (): unknown => daemon().call?.signal === signal && (daemon().call = null);
+      signal.addEventListener('abort', () => void pause(killMs).then(release));
+      return use().finally(release);
     };
     return {
       loadHistory: () => useStore().then(() => this.history),
       saveHistory: (history) => useStore().then(() => void (this.history = history)),
       list: (signal) =>
-        work(signal).then(() => (this.#isUnmounted ? Promise.reject(new Error('no repository')) : this.backups.toReversed())),
+        (isStruck(0.02) ? hang(signal, stallMs) : work(signal)).then(() =>
+          this.#isUnmounted ? Promise.reject(new Error('no repository')) : this.backups.toReversed(),
+        ),
       save: (job, mustExist, onProgress, signal) =>
         useRepository(job.kind === 'scheduled', signal, async () => {
-          const backup = { id: String(++this.#count), cluster: 'sim', clusterId: 'sim', atMs: this.#wallMs, bytes: 1 };
+          const backup = {
+            id: String(++this.#count),
+            cluster: 'sim',
+            clusterId: 'sim',
+            atMs: this.#wallMs,
+            bytes: 1,
+            isScheduled: job.kind === 'scheduled',
+          };
           if (this.#isUnmounted && job.kind === 'scheduled' && !mustExist && this.history?.location === repository && holdsLease())
             violated('the repository is created again on the mount point of a missing disk');
           if (this.#isUnmounted) throw new Error('no repository');
-          if (isStruck(0.02)) {
-            await pause(stallMs + minuteMs);
-            if (!signal.aborted) violated('a backup hangs, and no failure is reported');
-          }
+          if (isStruck(0.02)) await hang(signal, stallMs);
           const stepMs = isStruck(0.1) ? random.pick([minuteMs, minuteMs, stallMs / 2]) : 0;
           for (let step = 1; step <= 3; step += 1) {
             await pause(stepMs).then(() => work(signal));
@@ -242,6 +258,7 @@ export class SimBackups {
           await work(signal);
           const ids = expiredBackups(listed, latest, keep).map(({ id }) => id);
           if (ids.includes(this.#newest?.id ?? '')) violated('retention deletes the newest backup');
+          if (listed.some(({ id, isScheduled }) => isScheduled !== true && ids.includes(id))) violated('retention deletes a manual backup');
           this.backups = this.backups.filter(({ id }) => !ids.includes(id));
           return ids;
         }),

@@ -12,6 +12,7 @@ import {
   rmSync,
   rmdirSync,
   statfsSync,
+  statSync,
   writeFileSync,
   accessSync,
 } from 'node:fs';
@@ -100,6 +101,8 @@ export function freeMibAt(path: string): number {
 }
 
 /** @param mode as in access(2), such as `constants.W_OK` */
+export const isFile = (path: string): boolean => existsSync(path) && statSync(path).isFile();
+
 export const canAccess = (path: string, mode: number): boolean => attempt(() => accessSync(path, mode)) !== null;
 
 /** The first bytes of a file; fewer if it is shorter. */

@@ -1,9 +1,11 @@
 /** A server's certificate and key, reloaded when their files change. An unusable replacement leaves the current pair in use. */
 import { createPrivateKey, X509Certificate } from 'node:crypto';
-import { readFileSync, watch } from 'node:fs';
+import { watch, type FSWatcher } from 'node:fs';
 import { dirname } from 'node:path';
 import { createSecureContext } from 'node:tls';
 import { errorMessageOf } from '../domain/errors.ts';
+import { readCachedFile } from './file-cache.ts';
+import { isHang, readUserFile } from './user-paths.ts';
 
 /** A certificate chain and its private key, in PEM. */
 export interface TlsPair {
@@ -29,7 +31,7 @@ export class TlsFiles {
   /** @throws if the files are unreadable, or invalid without `allowInvalid`; an invalid pair counts as expired */
   constructor(certFile: string, keyFile: string, { allowInvalid = false } = {}) {
     this.#paths = [certFile, keyFile];
-    const pair = this.#read();
+    const pair = { cert: readCachedFile(certFile).content, key: readCachedFile(keyFile).content };
     try {
       this.#current = load(pair);
     } catch (error) {
@@ -47,50 +49,56 @@ export class TlsFiles {
     return this.#current.expiresMs;
   }
 
-  watch({ onReload, onReject }: TlsListener): { readonly check: () => void; readonly stop: () => void } {
+  watch({ onReload, onReject }: TlsListener): { readonly check: () => Promise<void>; readonly stop: () => void } {
     let rejection: string | null = null;
-    const check = (): void => {
+    let watchers: readonly FSWatcher[] | undefined;
+    const check = async (): Promise<void> => {
       try {
-        if (this.#reload()) onReload(this.pair);
+        if (await this.#reload()) onReload(this.pair);
         rejection = null;
       } catch (error) {
         if (rejection !== errorMessageOf(error)) onReject(errorMessageOf(error));
         rejection = errorMessageOf(error);
+        // Adding a watch blocks while the folder hangs.
+        if (isHang(error)) return;
       }
+      if (watchers !== undefined) return;
+      watchers = watchFolders();
+      // The files may have changed since they were read.
+      schedule();
     };
     let pending: NodeJS.Timeout | undefined;
     const schedule = (): void => {
       pending ??= setTimeout(() => {
         pending = undefined;
-        check();
+        void check();
       }, settleMs);
     };
-    const watchers = [...new Set(this.#paths.map((path) => dirname(path)))].flatMap((folder) => {
-      try {
-        return watch(folder, schedule).on('error', schedule);
-      } catch {
-        // The inotify limit is reached; the periodic check remains.
-        return [];
-      }
-    });
-    const timer = setInterval(check, recheckMs);
+    const watchFolders = (): readonly FSWatcher[] =>
+      [...new Set(this.#paths.map((path) => dirname(path)))].flatMap((folder) => {
+        try {
+          return watch(folder, schedule).on('error', schedule);
+        } catch {
+          // The inotify limit is reached; the periodic check remains.
+          return [];
+        }
+      });
+    const timer = setInterval(() => void check(), recheckMs);
     schedule();
     return {
       check,
       stop: () => {
         clearInterval(timer);
         clearTimeout(pending);
-        for (const watcher of watchers) watcher.close();
+        for (const watcher of watchers ?? []) watcher.close();
+        watchers = [];
       },
     };
   }
 
-  #read(): TlsPair {
-    return { cert: readFileSync(this.#paths[0]), key: readFileSync(this.#paths[1]) };
-  }
-
-  #reload(): boolean {
-    const pair = this.#read();
+  async #reload(): Promise<boolean> {
+    const [cert, key] = await Promise.all([readUserFile(this.#paths[0]), readUserFile(this.#paths[1])]);
+    const pair = { cert: cert.content, key: key.content };
     if (pair.cert.equals(this.pair.cert) && pair.key.equals(this.pair.key)) return false;
     const next = load(pair);
     if (next.expiresMs <= Date.now()) throw new Error('the certificate has expired');

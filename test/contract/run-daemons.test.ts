@@ -2,7 +2,7 @@
 /** Real daemons of `run` on a real etcd and the embedded Mesos master. There are no agents, so there are no containers. */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer, request } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { hostname, tmpdir } from 'node:os';
@@ -10,12 +10,15 @@ import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { stringify } from 'yaml';
 import { ApiClient } from '../../src/api/client.ts';
+import { createBackup } from '../../src/api/routes/backups.ts';
+import { listAgents } from '../../src/api/routes/diagnostics.ts';
 import { isSubscribed, type ClusterStatus } from '../../src/domain/monitoring/status.ts';
 import type { Finding } from '../../src/provision/checks/result.ts';
 import { cacheDirectory } from '../../src/provision/image/image.ts';
 import { checkedRequest } from '../support/api/conformance.ts';
 import { assertRefused, freeAddress, regent, start, startRegent, tryRegent, type Background } from '../support/api/processes.ts';
-import { until } from '../support/deadline.ts';
+import { until, within } from '../support/deadline.ts';
+import { mountFrozen } from '../support/hanging-mount.ts';
 
 const name = `run${process.pid.toString(36)}`;
 const folder = mkdtempSync(join(tmpdir(), 'regent-run-'));
@@ -147,4 +150,27 @@ test('after `down`, which warns of nothing, a daemon registers under another pri
   assert.doesNotMatch(daemon.output(), /mesos\.teardown_failed/);
   startDaemon(config('third', 'new'));
   await awaitStatus('third', ({ state }) => isSubscribed(state));
+});
+
+const needsRoot = { skip: process.getuid?.() !== 0 && 'mounts need root' };
+
+test('a daemon starts, reports a failed backup and exits, while the mounts of its files hang', needsRoot, async () => {
+  const [early, late] = [join(folder, 'early'), join(folder, 'late')];
+  mkdirSync(late);
+  writeFileSync(join(late, 'secret'), 'right', { mode: 0o600 });
+  await using _early = await mountFrozen(early);
+  const keys = ['--key-file', join(late, 'key'), '--mesos-secret-file', join(late, 'secret')];
+  const tls = ['--tls-cert', join(early, 'cert'), '--tls-key', join(early, 'key')];
+  const backups = ['--backup-repository', join(early, 'backups'), '--backup-password-file', secretFile('backups')];
+  const daemon = startDaemon([...config('hung', 'old'), '--name', `${name}h`, ...keys, ...tls, ...backups, '--backup-interval', 'off']);
+  await awaitStatus('hung', ({ state }) => isSubscribed(state));
+  await using _late = await mountFrozen(late);
+  const api = new ApiClient({ socket: socketOf('hung') });
+  await assert.rejects(
+    api.stream(createBackup, {}, () => undefined),
+    { code: 'REGENT_PATH_HANGS' },
+  );
+  assert.deepEqual(await api.call(listAgents, undefined), { agents: [] });
+  await within('the daemon exits', daemon.stop());
+  assert.equal(await daemon.exited, 0);
 });

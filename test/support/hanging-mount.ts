@@ -5,6 +5,13 @@ import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { tryCommand } from '../../src/util/process.ts';
 
+/** Mounts hanging_fuse.py over a folder, and makes every call on it hang. */
+export async function mountFrozen(path: string): Promise<AsyncDisposable> {
+  const mount = await mountHanging(path);
+  await tryCommand('stat', [join(path, 'hang-all')], { timeoutMs: 1_000 });
+  return mount;
+}
+
 /** Mounts hanging_fuse.py. Disposing of it frees every process that waits for it. */
 export async function mountHanging(path: string): Promise<AsyncDisposable> {
   mkdirSync(path, { recursive: true });

@@ -1,11 +1,11 @@
 /** The location and credentials of a backup repository, and their validation. */
-import { existsSync, realpathSync } from 'node:fs';
-import { basename, dirname, join, resolve } from 'node:path';
+import { resolve } from 'node:path';
 import { parseEnv } from 'node:util';
 import { locationForms, parseLocation } from '../../domain/backup/backup-location.ts';
 import { UsageError } from '../../domain/errors.ts';
 import type { Settings } from '../../domain/settings.ts';
-import { readSecretFile } from '../setting-files.ts';
+import { fileSystemOf, realUserPath } from '../../util/user-paths.ts';
+import { loadSecretFile } from '../setting-files.ts';
 
 export interface RepositoryAccess {
   readonly location: string;
@@ -28,15 +28,16 @@ const purgedRoots = ['/var/lib/regent', '/var/log/regent', '/run/regent'];
  * Returns the configured repository's location and credentials. Reads the files again at each call, so that credentials can change while
  * the daemon runs.
  */
-export function configuredAccess({ backupRepository, backupPasswordFile, backupCredentialsFile }: RepositorySettings): RepositoryAccess {
+export async function configuredAccess(settings: RepositorySettings): Promise<RepositoryAccess> {
+  const { backupRepository, backupCredentialsFile: credentialsFile } = settings;
   if (backupRepository === undefined)
     throw new UsageError('no backup repository is configured', {
       next: 'Pass --repository and --password-file, or set backup-repository and backup-password-file.',
     });
   return checkAccess({
     location: backupRepository,
-    password: readSecretFile(requirePasswordFile({ backupPasswordFile }), 'backup-password-file').trim(),
-    variables: backupCredentialsFile === undefined ? {} : parseVariables(readSecretFile(backupCredentialsFile, 'backup-credentials-file')),
+    password: (await loadSecretFile(requirePasswordFile(settings), 'backup-password-file')).trim(),
+    variables: credentialsFile === undefined ? {} : parseVariables(await loadSecretFile(credentialsFile, 'backup-credentials-file')),
   });
 }
 
@@ -54,7 +55,7 @@ export const parseVariables = (text: string): RepositoryAccess['variables'] => (
  * Validates a repository's location and credentials, and returns them with a folder's path normalized.
  * @throws {UsageError} which quotes none of the input, because any part of it may be a misplaced secret
  */
-export function checkAccess(access: RepositoryAccess): RepositoryAccess {
+export async function checkAccess(access: RepositoryAccess): Promise<RepositoryAccess> {
   const { location, password, variables } = access;
   const kind = parseLocation(location)?.kind;
   if (kind === undefined) throw new UsageError('unsupported backup repository location', { next: `Give ${locationForms}.` });
@@ -76,7 +77,7 @@ export function checkAccess(access: RepositoryAccess): RepositoryAccess {
       next: 'Set them in backup-credentials-file or --credentials-file.',
     });
   if (kind !== 'folder') return access;
-  refusePurgedPath(location, 'the backup repository');
+  await refusePurgedPath(location, 'the backup repository');
   return { ...access, location: resolve(location) };
 }
 
@@ -84,16 +85,28 @@ export function checkAccess(access: RepositoryAccess): RepositoryAccess {
  * Checks that a path is safe from `down --purge`.
  * @throws {UsageError} if purging a local cluster could delete that path, or its target
  */
-export function refusePurgedPath(path: string, subject: string): void {
-  const root = [...purgedRoots, ...purgedRoots.map(realPath)].find((folder) =>
-    [resolve(path), realPath(resolve(path))].some((each) => `${each}/`.startsWith(`${folder}/`)),
-  );
+export async function refusePurgedPath(path: string, subject: string): Promise<void> {
+  const [real, ...realRoots] = await Promise.all([resolve(path), ...purgedRoots].map(realUserPath));
+  const root = [...purgedRoots, ...realRoots].find((folder) => [resolve(path), real].some((each) => `${each}/`.startsWith(`${folder}/`)));
   if (root !== undefined)
     throw new UsageError(`${subject} is inside ${root}, where \`./regent down --purge\` deletes data`, {
       next: 'Choose another place, preferably on another disk or host.',
     });
 }
 
-function realPath(path: string): string {
-  return existsSync(path) ? realpathSync(path) : join(realPath(dirname(path)), basename(path));
+/**
+ * Checks that new backups would outlast this container, if Regent runs in one. Reading backups needs no such check.
+ * @param passwordFile given for a local cluster. Elsewhere, an orchestrator may provide that file in memory.
+ * @throws {UsageError} if the repository or the password file is not on a volume
+ */
+export async function refuseContainerFiles(location: string, passwordFile?: string): Promise<void> {
+  const isInContainer = (await fileSystemOf('/')) === 'overlayfs';
+  for (const [subject, path] of Object.entries({ repository: location, 'password file': passwordFile })) {
+    if (path?.startsWith('/') !== true) continue;
+    const type = await fileSystemOf(await realUserPath(path));
+    if (type === 'overlayfs' || (type === 'tmpfs' && isInContainer))
+      throw new UsageError(`the backup ${subject} ${path} is not on a volume, so it would be deleted with its container`, {
+        next: 'Mount it from the host, as docs/operations/installation.md#take-a-backup shows.',
+      });
+  }
 }

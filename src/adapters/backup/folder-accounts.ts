@@ -3,9 +3,10 @@ import { dirname, join } from 'node:path';
 import { containerGroups, containerId, idInContainer, idOnHost, type AccountKind, type FolderIds } from '../../domain/containers/id-map.ts';
 import { MachineError, errorMessageOf } from '../../domain/errors.ts';
 import { notebookDirName } from '../../domain/mesos/task-info.ts';
-import { tryReadJson } from '../../util/files.ts';
+import { tryJson } from '../../util/json.ts';
 import { tryCommand } from '../../util/process.ts';
 import { fileAccess, type IdTranslation } from './file-access.ts';
+import { readIfPresent } from './host-files.ts';
 import type { ClusterState, FolderAccounts } from './manifest.ts';
 
 interface Description {
@@ -30,7 +31,8 @@ export async function readFolderAccounts(
   warn: (message: string) => void,
   signal?: AbortSignal,
 ): Promise<Pick<ClusterState, 'folderAccounts'>> {
-  const { notebookDir: folder, agents: [agent] = [] } = tryReadJson<Description>(join(dirname(keyFile), 'rig.json')) ?? {};
+  const description = await readIfPresent(join(dirname(keyFile), 'rig.json'));
+  const { notebookDir: folder, agents: [agent] = [] } = (tryJson(String(description)) ?? {}) as Partial<Description>;
   if (folder === undefined || agent === undefined) return {};
   const namesOf = async (kind: AccountKind, ids: readonly number[]): Promise<FolderAccounts[AccountKind]> => {
     const onHost = ids.flatMap((id) => (id === containerId ? [] : idOnHost(folder, kind, id)));

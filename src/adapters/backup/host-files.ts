@@ -1,8 +1,10 @@
 /** Reads the part of a backup that is on the daemon's host: the key file, the settings and the files that they name. */
 import { createHmac } from 'node:crypto';
-import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { errorMessageOf } from '../../domain/errors.ts';
 import { settingSpecs, type Settings } from '../../domain/settings.ts';
+import { readCachedFile } from '../../util/file-cache.ts';
+import { listUserFolder, readUserFile } from '../../util/user-paths.ts';
 import { readKeyFile } from '../store/key-file.ts';
 import { isPlainName, type ClusterState } from './manifest.ts';
 import { defaultsOf, pickValues, valuesOf, withoutIdleCache, type SettingValues } from '../../domain/settings/effective.ts';
@@ -26,21 +28,21 @@ export function clusterIdOf(keyFile: string): string {
 }
 
 /**
- * Reads the key file, settings and TLS files for a backup. A missing file that a setting names is only a warning: it must not keep the
- * users' data from being backed up.
+ * Reads the key file, settings and TLS files for a backup. An unreadable file that a setting names is only a warning: it must not keep
+ * the users' data from being backed up.
  *
  * @param deployed on servers, the deployment, which has settings that the daemon does not get
  */
-export function readHostFiles(
+export async function readHostFiles(
   effective: Settings & { readonly keyFile: string },
   warn: (message: string) => void,
   deployed?: DeployedSettings,
-): Omit<ClusterState, 'secrets'> {
+): Promise<Omit<ClusterState, 'secrets'>> {
   // `up` stores the user's settings beside the key file. They are preferred, because the daemon's effective settings are specific to this
   // machine.
   const stateFolder = dirname(effective.keyFile);
-  const isLocal = ['rig.json', 'settings.json'].every((file) => existsSync(join(stateFolder, file)));
-  const saved = isLocal ? readSaved(stateFolder) : null;
+  const saved = (await readIfPresent(join(stateFolder, 'rig.json'))) === null ? null : await readSaved(stateFolder);
+  const isLocal = saved !== null;
   const settings: Readonly<Record<string, string>> = {
     ...pickValues(deployed?.values ?? {}, ({ commands }) => commands.includes('up') && !commands.includes('run')),
     ...(saved === null
@@ -54,13 +56,17 @@ export function readHostFiles(
   const settingFiles: Record<string, string> = {};
   for (const [flag, path] of Object.entries(settings).filter(([each]) => fileFlags.includes(each))) {
     const builtFrom = saved?.imageInputs[flag];
-    if (builtFrom !== undefined) settingFiles[flag] = Buffer.from(builtFrom).toString('base64');
-    else if (isFile(path)) settingFiles[flag] = readFileSync(path, 'base64');
-    else warn(`${flag}: ${path} is missing, so it is not in the backup`);
+    try {
+      const content = builtFrom === undefined ? await readIfPresent(path) : Buffer.from(builtFrom);
+      if (content === null) warn(`${flag}: ${path} is missing, so it is not in the backup`);
+      else settingFiles[flag] = content.toString('base64');
+    } catch (error) {
+      warn(`${flag}: ${errorMessageOf(error)}, so it is not in the backup`);
+    }
   }
   return {
     deployment: isLocal ? 'up' : 'run',
-    keyFile: readFileSync(effective.keyFile, 'base64'),
+    keyFile: readCachedFile(effective.keyFile).content.toString('base64'),
     settings,
     defaults: {
       ...(saved?.defaults ?? defaultsOf(valuesOf(effective), settings)),
@@ -70,7 +76,7 @@ export function readHostFiles(
     ...(deployed && { deployed: deployed.values }),
     settingFiles,
     addresses: saved?.addresses ?? {},
-    tlsFiles: isLocal ? readFolder(join(stateFolder, 'tls')) : {},
+    tlsFiles: isLocal ? await readFolder(join(stateFolder, 'tls')) : {},
   };
 }
 
@@ -80,10 +86,20 @@ function unsavedChanges(effective: Settings, { settings, defaults = valuesOf(eff
   return pickValues(valuesOf(effective), (spec, value) => isChangedByApi(spec) && spec.flag !== 'image' && value !== known[spec.flag]);
 }
 
-export const isFile = (path: string): boolean => existsSync(path) && statSync(path).isFile();
+/** `null` if there is no regular file at the path. */
+export async function readIfPresent(path: string): Promise<Buffer | null> {
+  return (await readUserFile(path).catch(nullIfAbsent))?.content ?? null;
+}
 
-function readSaved(stateFolder: string): Saved {
-  const saved = JSON.parse(readFileSync(join(stateFolder, 'settings.json'), 'utf8')) as Saved;
+function nullIfAbsent(error: NodeJS.ErrnoException): null {
+  if (['ENOENT', 'ENOTDIR', 'EISDIR', 'EINVAL'].includes(error.code ?? '')) return null;
+  throw error;
+}
+
+async function readSaved(stateFolder: string): Promise<Saved | null> {
+  const json = await readIfPresent(join(stateFolder, 'settings.json'));
+  if (json === null) return null;
+  const saved = JSON.parse(json.toString()) as Saved;
   return {
     ...saved,
     settings: withoutRetired(saved.settings),
@@ -92,7 +108,11 @@ function readSaved(stateFolder: string): Saved {
   };
 }
 
-function readFolder(folder: string): Record<string, string> {
-  const names = (existsSync(folder) ? readdirSync(folder) : []).filter((name) => isPlainName(name) && isFile(join(folder, name)));
-  return Object.fromEntries(names.map((name) => [name, readFileSync(join(folder, name), 'base64')]));
+async function readFolder(folder: string): Promise<Record<string, string>> {
+  const files: Record<string, string> = {};
+  for (const name of ((await listUserFolder(folder).catch(nullIfAbsent)) ?? []).filter(isPlainName)) {
+    const content = await readIfPresent(join(folder, name));
+    if (content !== null) files[name] = content.toString('base64');
+  }
+  return files;
 }

@@ -3,7 +3,6 @@
  * ended early, so an archive counts only once its manifest exists.
  */
 import { createHash, randomBytes } from 'node:crypto';
-import { readdir } from 'node:fs/promises';
 import { text } from 'node:stream/consumers';
 import { setTimeout as delay } from 'node:timers/promises';
 import { expiredBackups, isSameCluster, type Backup, type ClusterIdentity } from '../../domain/backup/backups.ts';
@@ -11,6 +10,7 @@ import { RegentError, UsageError } from '../../domain/errors.ts';
 import { formats, withLogins } from '../../domain/formats.ts';
 import { isClusterName } from '../../domain/settings.ts';
 import { version } from '../../util/installation.ts';
+import { isHang, listUserFolder } from '../../util/user-paths.ts';
 import type { RepositoryAccess } from './access.ts';
 import { damagedBackup, parseManifest, type ClusterState, type Manifest } from './manifest.ts';
 import { restic, type ResticOptions } from './restic.ts';
@@ -62,12 +62,12 @@ export class BackupRepository {
     cluster: ClusterIdentity,
     archive: ArchiveSource,
     readState: () => Promise<ClusterState>,
-    { mustExist = false } = {},
+    { mustExist = false, isScheduled = false } = {},
   ): Promise<Backup> {
     await this.list().catch((error: unknown) =>
       hasCode(error, 'REGENT_NO_REPOSITORY') && !mustExist ? this.#create() : Promise.reject(error),
     );
-    const { backup, archiveSha256 } = await this.#retry(() => this.#saveArchive(cluster, archive));
+    const { backup, archiveSha256 } = await this.#retry(() => this.#saveArchive({ ...cluster, isScheduled }, archive));
     const repository = this.#access.location;
     const state = await readState();
     const format = state.settings['logins'] === 'true' ? withLogins(formats.backup) : formats.backup;
@@ -85,10 +85,23 @@ export class BackupRepository {
     const expired = expiredBackups(complete, latest, keep).map(({ id }) => id);
     const isAbandoned = (backup: Backup): boolean =>
       isSameCluster(backup, latest) && backup.atMs < latest.atMs && !complete.some(({ id }) => id === backup.id);
-    const unwanted = this.#parts.filter(({ backup }) => expired.includes(backup.id) || isAbandoned(backup));
-    const forget = ['forget', '--quiet', '--prune', ...unwanted.map(({ snapshotId }) => snapshotId)];
-    if (unwanted.length > 0) await this.#retry(() => text(this.#run(forget, timeoutsMs.prune)));
+    await this.#forget((backup) => expired.includes(backup.id) || isAbandoned(backup));
     return expired;
+  }
+
+  /**
+   * Deletes a backup, and returns it.
+   * @param owner only a backup of this cluster is found
+   * @throws {RegentError} `REGENT_NO_BACKUP`
+   */
+  async remove(id: string, owner?: ClusterIdentity): Promise<Backup> {
+    const backup = (await this.list()).find((each) => each.id === id && isSameCluster(each, owner ?? each));
+    if (backup === undefined)
+      throw new RegentError('REGENT_NO_BACKUP', `the repository has no backup "${id}"${owner === undefined ? '' : ' of this cluster'}`, {
+        next: 'Pass a whole id from `./regent backup list`.',
+      });
+    await this.#forget((each) => each.id === id);
+    return backup;
   }
 
   /**
@@ -116,6 +129,11 @@ export class BackupRepository {
     return [...byId(manifestPath).values()].filter(({ id }) => archives.has(id));
   }
 
+  async #forget(isUnwanted: (backup: Backup) => boolean): Promise<void> {
+    const ids = this.#parts.filter(({ backup }) => isUnwanted(backup)).map(({ snapshotId }) => snapshotId);
+    if (ids.length > 0) await this.#retry(() => text(this.#run(['forget', '--quiet', '--prune', ...ids], timeoutsMs.prune)));
+  }
+
   #dump({ id }: Backup, path: string): AsyncGenerator<Buffer> {
     const part = this.#parts.find((each) => each.backup.id === id && each.path === path);
     if (part === undefined) throw damagedBackup(id, `${path} is missing`);
@@ -124,15 +142,18 @@ export class BackupRepository {
 
   async #create(): Promise<void> {
     const { location } = this.#access;
-    const entries = location.startsWith('/') ? await readdir(location).catch(() => []) : [];
+    const entries = location.startsWith('/') ? await listUserFolder(location).catch(ignoreMissing) : [];
     if (entries.some((entry) => !repositoryEntries.includes(entry)))
       throw new UsageError(`${location} is neither empty nor a backup repository`, { next: 'Choose a new or empty folder.' });
     await text(this.#run(['init'], timeoutsMs.open));
   }
 
   /** Uploads the archive. Each attempt has its own id, so that a manifest never refers to the remains of an earlier one. */
-  async #saveArchive(cluster: ClusterIdentity, archive: ArchiveSource): Promise<{ backup: Backup; archiveSha256: string }> {
-    const backup = { id: randomBytes(6).toString('hex'), ...cluster, atMs: Date.now(), bytes: 0 };
+  async #saveArchive(
+    origin: ClusterIdentity & Pick<Backup, 'isScheduled'>,
+    archive: ArchiveSource,
+  ): Promise<{ backup: Backup; archiveSha256: string }> {
+    const backup = { id: randomBytes(6).toString('hex'), ...origin, atMs: Date.now(), bytes: 0 };
     const hash = createHash('sha256');
     await this.#upload(backup, archivePath, async function* (signal) {
       for await (const chunk of archive(signal)) {
@@ -144,10 +165,11 @@ export class BackupRepository {
     return { backup, archiveSha256: hash.digest('hex') };
   }
 
-  async #upload({ id, cluster, clusterId, atMs, bytes }: Backup, path: string, input: ArchiveSource): Promise<void> {
+  async #upload({ id, cluster, clusterId, atMs, bytes, isScheduled }: Backup, path: string, input: ArchiveSource): Promise<void> {
     const previous = this.#parts.find((part) => part.path === manifestPath && part.backup.cluster === cluster);
     const manifestTags = path === manifestPath ? `,bytes=${bytes},order=${Math.max(atMs, (previous?.order ?? 0) + 1)}` : '';
-    const tags = `regent,backup=${id},cluster=${cluster},cluster-id=${clusterId},at=${atMs}${manifestTags}`;
+    const kindTag = isScheduled === true ? ',scheduled' : '';
+    const tags = `regent,backup=${id},cluster=${cluster},cluster-id=${clusterId},at=${atMs}${kindTag}${manifestTags}`;
     const args = ['backup', '--quiet', '--force', '--stdin', `--stdin-filename=${path}`, `--host=${cluster}`, `--tag=${tags}`];
     await text(this.#run(args, timeoutsMs.transfer, input));
   }
@@ -170,6 +192,9 @@ export class BackupRepository {
   }
 }
 
+/** restic reports a folder that it cannot create or read, but would wait for one that hangs. */
+const ignoreMissing = (error: unknown): Promise<readonly string[]> => (isHang(error) ? Promise.reject(error) : Promise.resolve([]));
+
 const hasCode = (error: unknown, code: string): boolean => error instanceof RegentError && error.code === code;
 
 /** Parses a restic snapshot as a part of a backup. Snapshots of other programs are ignored, and so never deleted. */
@@ -181,6 +206,7 @@ function parsePart({ id: snapshotId, paths: [path], tags }: ResticSnapshot): rea
     clusterId: tag('cluster-id'),
     atMs: Number(tag('at')),
     bytes: Number(tag('bytes')),
+    isScheduled: tags.includes('scheduled'),
   };
   const isOurs = /^[0-9a-f]+$/.test(backup.id) && isClusterName(backup.cluster) && (path === archivePath || path === manifestPath);
   return isOurs && backup.atMs > 0 ? [{ snapshotId, path, backup, order: Number(tag('order')) || backup.atMs }] : [];

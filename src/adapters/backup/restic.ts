@@ -1,5 +1,5 @@
 /** Runs restic 0.14 or newer. Secrets reach it through its environment only. */
-import { spawn } from 'node:child_process';
+import { spawn, type ChildProcessWithoutNullStreams } from 'node:child_process';
 import { once } from 'node:events';
 import { getPriority } from 'node:os';
 import { pipeline } from 'node:stream/promises';
@@ -17,6 +17,8 @@ export interface ResticOptions {
 
 /** Time for restic to remove its lock after SIGINT, before it gets SIGKILL. */
 const cleanupMs = 3_000;
+/** Not even SIGKILL ends a restic that waits for a mount. It is abandoned after this long, and dies before it does anything else. */
+const killMs = 1_000;
 const commandNotFound = 127;
 
 /**
@@ -41,7 +43,9 @@ export async function* restic(access: RepositoryAccess, args: readonly string[],
   const stopping = new AbortController();
   const signal = AbortSignal.any([stopping.signal, ...(options.signal === undefined ? [] : [options.signal])]);
   signal.addEventListener('abort', () => {
-    if (child.kill('SIGINT')) setTimeout(() => child.kill('SIGKILL'), cleanupMs).unref();
+    child.kill('SIGINT');
+    setTimeout(() => child.kill('SIGKILL'), cleanupMs).unref();
+    setTimeout(() => abandon(child, signal.reason), cleanupMs + killMs).unref();
   });
   const idle = setTimeout(() => stopping.abort(failure(access, `${stderr}\nno progress for ${idleTimeoutMs / 1000} s`)), idleTimeoutMs);
 
@@ -69,6 +73,15 @@ export async function* restic(access: RepositoryAccess, args: readonly string[],
     clearTimeout(idle);
     stopping.abort();
   }
+}
+
+/** Makes the readers of a child's output and status throw, and lets this process exit without it. */
+function abandon(child: ChildProcessWithoutNullStreams, reason: unknown): void {
+  child.stdin.destroy();
+  child.stderr.destroy();
+  child.stdout.on('error', () => undefined).destroy(reason as Error);
+  child.on('error', () => undefined).emit('error', reason);
+  child.unref();
 }
 
 /** Aborts `stopping` if the source throws. A closed pipe does not abort it, because restic's own message explains that failure. */

@@ -1,7 +1,7 @@
 /** Persistent HTTP connections to etcd, shared by all clients of a process that use the same certificate files. */
-import { readFileSync } from 'node:fs';
 import type { Agent, ClientRequest, IncomingMessage, RequestOptions } from 'node:http';
 import { http } from '../../util/http.ts';
+import { readCachedFile } from '../../util/file-cache.ts';
 
 /** Paths of PEM files. */
 export interface TlsFiles {
@@ -40,7 +40,7 @@ function createTlsAgent({ ca, cert, key }: TlsFiles): Agent {
 /** `undefined` if the file is unreadable: the server then refuses the request and gives the reason. */
 export function contentOf(path: string | undefined): Buffer | undefined {
   try {
-    return path === undefined ? undefined : readFileSync(path);
+    return path === undefined ? undefined : readCachedFile(path).content;
   } catch {
     return undefined;
   }

@@ -1,6 +1,5 @@
 /** Reads the file of the `notify` setting. No error quotes its content, because even a webhook's URL is a credential. */
 import { createHash, X509Certificate } from 'node:crypto';
-import { readFile, stat } from 'node:fs/promises';
 import { isListed } from '../../domain/egress/rules.ts';
 import { UsageError, errorMessageOf } from '../../domain/errors.ts';
 import { domainOf, isDomain } from '../../domain/notifications/addresses.ts';
@@ -9,6 +8,7 @@ import type { Settings } from '../../domain/settings.ts';
 import { attempt } from '../../util/attempt.ts';
 import { parseSecretYaml } from './secret-yaml.ts';
 import { isRecord } from '../../util/json.ts';
+import { readUserFile } from '../../util/user-paths.ts';
 
 export interface Webhook {
   readonly url: URL;
@@ -62,11 +62,10 @@ function refuse(problem: string, next = 'docs/operations/notifications.md descri
  * @throws {UsageError} if the file is unreadable, readable by others, or invalid
  */
 export async function readNotifyConfig(file: string, site?: SiteProxy): Promise<NotifyConfig> {
-  const unreadable = (error: unknown): never => refuse(errorMessageOf(error));
-  const stats = await stat(file).catch(unreadable);
-  if (!stats.isFile() || stats.size > maxFileBytes) refuse(`${file} is not a regular file of at most 1 MiB`);
-  if ((stats.mode & 0o077) !== 0) refuse(`${file} can be read by others`, `chmod 600 ${file}`);
-  return parseNotifyConfig(await readFile(file, 'utf8').catch(unreadable), site);
+  const { content, mode } = await readUserFile(file).catch((error: unknown) => refuse(errorMessageOf(error)));
+  if (content.length > maxFileBytes) refuse(`${file} is not a regular file of at most 1 MiB`);
+  if ((mode & 0o077) !== 0) refuse(`${file} can be read by others`, `chmod 600 ${file}`);
+  return parseNotifyConfig(content.toString(), site);
 }
 
 /**

@@ -5,10 +5,12 @@
  * The mark is not kept in the infra etcd, where a writer could remove it and replay an old value.
  */
 import { createHmac, randomBytes } from 'node:crypto';
-import { closeSync, existsSync, mkdirSync, openSync, readFileSync, statSync, writeFileSync, writeSync } from 'node:fs';
+import { closeSync, mkdirSync, openSync, writeFileSync, writeSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { RegentError } from '../../domain/errors.ts';
 import { requireKnownFormat } from '../../domain/formats.ts';
+import { forgetCachedFile, isFileCached, readCachedFile } from '../../util/file-cache.ts';
+import type { FileContent } from '../../util/own-paths.ts';
 
 export const keyBytes = 32;
 const boundMark = Buffer.from('b');
@@ -23,6 +25,7 @@ export const newKeyFile = (): Buffer => Buffer.concat([randomBytes(keyBytes), bo
 
 /** Reads the key, and creates the file first if it is missing. */
 export function ensureKeyFile(file: string): SealingKey {
+  if (isFileCached(file)) return readKeyFile(file);
   mkdirSync(dirname(file), { recursive: true });
   try {
     writeFileSync(file, newKeyFile(), { mode: 0o600, flag: 'wx', flush: true });
@@ -34,17 +37,27 @@ export function ensureKeyFile(file: string): SealingKey {
 
 /** @throws {RegentError} `REGENT_KEY_FILE` if it is missing, damaged or readable by others; `REGENT_UNKNOWN_FORMAT` */
 export function readKeyFile(file: string): SealingKey {
-  if (!existsSync(file)) throw new RegentError('REGENT_KEY_FILE', `the key file ${file} is missing`, { next: 'Restore it from a backup.' });
-  if ((statSync(file).mode & 0o077) !== 0) {
+  const { content, mode } = readExisting(file);
+  if ((mode & 0o077) !== 0) {
     throw new RegentError('REGENT_KEY_FILE', `the key file ${file} is accessible to other users`, { next: `Run: chmod 600 ${file}` });
   }
-  const content = readFileSync(file);
   const mark = content.toString('latin1', keyBytes);
   if (content.length < keyBytes || !/^[b-z]?$/.test(mark))
     throw new RegentError('REGENT_KEY_FILE', `the key file ${file} does not contain ${keyBytes} bytes`);
   const format = mark === '' ? 1 : mark.charCodeAt(0) - 'a'.charCodeAt(0) + 1;
   requireKnownFormat('keyFile', format, `the key file ${file}`);
   return { bytes: content.subarray(0, keyBytes), isBound: format > 1 };
+}
+
+function readExisting(file: string): FileContent {
+  try {
+    return readCachedFile(file);
+  } catch (error) {
+    // A missing file must not count as cached, or `ensureKeyFile` would not create it.
+    forgetCachedFile(file);
+    if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error;
+    throw new RegentError('REGENT_KEY_FILE', `the key file ${file} is missing`, { next: 'Restore it from a backup.' });
+  }
 }
 
 /** The HMAC key of etcd snapshots. The daemon derives it from the whole file after migrating it, so the mark is always included. */
@@ -60,6 +73,7 @@ export function markBound(file: string): void {
     const opened = openSync(file, 'r+');
     try {
       writeSync(opened, boundMark, 0, boundMark.length, keyBytes);
+      forgetCachedFile(file);
     } finally {
       closeSync(opened);
     }

@@ -8,6 +8,8 @@ import { isBoundSecret, openSecret, sealSecret } from './secrets.ts';
 
 export function createSecretStore(connection: StoreConnection, { write }: FencedWrites): Pick<ClusterStore, 'secret' | 'replaceSecret'> {
   const { clusterName, etcd, key, keyFile, mirror, readOnly, checkFormat, readKey, unreachable } = connection;
+  /** Only the first attempt, at the daemon's start, may wait for the key file's mount. */
+  let hasTriedMark = false;
 
   /** Returns the encryption key. First migrates any unbound secrets of an earlier release, in one transaction. */
   async function sealingKey(): Promise<SealingKey> {
@@ -23,7 +25,8 @@ export function createSecretStore(connection: StoreConnection, { write }: Fenced
       });
       const unchanged = unbound.map(({ key: path, modRevision }) => ({ key: path, modRevision }));
       if (unbound.length > 0 && !(await etcd.transaction(unchanged, resealed).catch(unreachable))) continue;
-      markBound(keyFile);
+      if (!hasTriedMark) markBound(keyFile);
+      hasTriedMark = true;
       return sealing;
     }
   }

@@ -6,6 +6,7 @@ import { X509Certificate } from 'node:crypto';
 import { mkdirSync, readFileSync } from 'node:fs';
 import { hostname, networkInterfaces } from 'node:os';
 import { dirname, join } from 'node:path';
+import { readCachedFile } from '../../util/file-cache.ts';
 import { replaceFile } from '../../util/files.ts';
 import { tryJson } from '../../util/json.ts';
 import type { KeyedCertificate } from './authority.ts';
@@ -42,7 +43,7 @@ export type Renewal = 'unchanged' | 'renewed' | 'replaced';
 export function renewCertificate(certFile: string, clusterName: string): Renewal {
   const folder = dirname(certFile);
   if (certFile !== ownCertificate(folder).cert) return 'unchanged';
-  const { issuer, subjectAltName = '' } = new X509Certificate(readFileSync(certFile));
+  const { issuer, subjectAltName = '' } = new X509Certificate(readCachedFile(certFile).content);
   if (issuer !== `CN=${authorityName(clusterName)}`) return 'unchanged';
   const names = [...subjectAltName.matchAll(/(?:DNS|IP Address):([^,]+)/g)].map(([, name = '']) => name);
   return ensureCertificate(folder, clusterName, names);

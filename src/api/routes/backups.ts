@@ -8,6 +8,7 @@ const backupFields = {
   clusterId: s.string('Distinguishes clusters that have the same name'),
   atMs: s.number('When the backup started'),
   bytes: s.integer('Before deduplication and compression'),
+  isScheduled: s.optional(s.boolean('Only scheduled backups expire')),
 };
 const backup = s.object<Backup>(backupFields);
 
@@ -44,4 +45,13 @@ export const listBackups = route({
   path: '/v1/backups',
   summary: 'List the complete backups in the configured repository, newest first',
   response: s.object({ backups: s.array(backup) }),
+});
+
+export const removeBackup = route({
+  id: 'removeBackup',
+  method: 'POST',
+  path: '/v1/backups/remove',
+  summary: "Delete one of this cluster's backups from the configured repository",
+  request: s.object({ id: s.string() }),
+  response: s.object({ removed: backup }),
 });

@@ -3,19 +3,25 @@ import { describeBackup, formatSize, formatTime } from '../../targets/backup/for
 import { credentialFilesOf, givenRepository } from '../../targets/backup/repository-options.ts';
 import { findTarget } from '../../targets/find-target.ts';
 import { Progress, table, warn, printResult, type Output } from '../../util/output.ts';
-import { readBackups } from '../../targets/backup/list.ts';
+import { deleteBackup, readBackups } from '../../targets/backup/list.ts';
+import { UsageError } from '../../domain/errors.ts';
 import type { Options } from '../../config/options.ts';
 import { backupPrograms, provideNeeds } from '../../provision/needs/needs.ts';
 
-export async function backup(options: Options, output: Output, [action]: readonly string[]): Promise<number> {
+export async function backup(options: Options, output: Output, [action, id]: readonly string[]): Promise<number> {
+  if ((action === 'remove') !== (id !== undefined))
+    throw new UsageError(id === undefined ? 'backup remove needs the id of a backup' : 'only backup remove takes an id', {
+      next: 'Run `./regent backup list`, and then `./regent backup remove ID`.',
+    });
   // A daemon at a given address runs restic on its own host.
   if ((options['endpoint'] ?? options['socket']) === undefined) await provideNeeds({ programs: backupPrograms }, output);
-  await (action === 'list' ? list : create)(options, output);
+  if (id !== undefined) await remove(id, options, output);
+  else await (action === 'list' ? list : create)(options, output);
   return 0;
 }
 
 async function create(options: Options, output: Output): Promise<void> {
-  const repository = givenRepository(options, process.env);
+  const repository = await givenRepository(options, process.env);
   const target = await findTarget(options);
   const { api } = await (repository === undefined
     ? target.connect()
@@ -33,6 +39,22 @@ async function create(options: Options, output: Output): Promise<void> {
 
 async function list(options: Options, output: Output): Promise<void> {
   const backups = await readBackups(options, () => findTarget(options));
-  const rows = backups.map(({ id, cluster, clusterId, atMs, bytes }) => [id, formatTime(atMs), formatSize(bytes), cluster, clusterId]);
-  printResult(output, { backups }, rows.length === 0 ? 'No backups.' : table([['ID', 'TIME', 'SIZE', 'CLUSTER', 'CLUSTER ID'], ...rows]));
+  const rows = backups.map(({ id, cluster, clusterId, atMs, bytes, isScheduled }) => [
+    id,
+    formatTime(atMs),
+    formatSize(bytes),
+    cluster,
+    clusterId,
+    isScheduled === true ? 'scheduled' : 'manual',
+  ]);
+  printResult(
+    output,
+    { backups },
+    rows.length === 0 ? 'No backups.' : table([['ID', 'TIME', 'SIZE', 'CLUSTER', 'CLUSTER ID', 'KIND'], ...rows]),
+  );
+}
+
+async function remove(id: string, options: Options, output: Output): Promise<void> {
+  const removed = await deleteBackup(id, options, () => findTarget(options));
+  printResult(output, { removed }, `Removed ${describeBackup(removed)}.`);
 }

@@ -9,7 +9,7 @@ export async function restore(options: RestoreOptions, output: Output, [wanted]:
     throw new UsageError('--share and --config-dir each need a folder', {
       next: 'Give both to restore for `run`, or neither for a local cluster.',
     });
-  const request = restoreRequest(wanted, options);
+  const request = await restoreRequest(wanted, options);
   await (await targetToRestore(options)).restore(request, output);
   return 0;
 }

@@ -1,5 +1,6 @@
 import { statSync } from 'node:fs';
 import { restartIfCompiled } from '../../util/compile-cache.ts';
+import { cacheUserFiles } from '../../util/file-cache.ts';
 import type { Options } from '../../config/options.ts';
 import { settingsToRun, sourcesOf } from '../../config/sources.ts';
 import { UsageError } from '../../domain/errors.ts';
@@ -19,6 +20,10 @@ export async function run(options: RunOptions, output: Output): Promise<number> 
   const isEgressGiven = sources.some(({ values }) => values['egress'] !== undefined);
   await provideNeeds({ page: true, programs: given.backupRepository === undefined ? {} : backupPrograms }, output);
   const { runDaemon } = await import('../../daemon/daemon.ts');
+  const { keyFile, infraEtcdCa, infraEtcdCert, infraEtcdKey, infraEtcdLogin, mesosSecretFile, mesosCa, oidcSecretFile } = given;
+  const required = [keyFile, infraEtcdCa, infraEtcdCert, infraEtcdKey, infraEtcdLogin, mesosSecretFile, mesosCa, oidcSecretFile];
+  // Only the inspector needs the certificate, so a daemon can repair the cluster without it.
+  await cacheUserFiles({ required, optional: [given.tlsCert, given.tlsKey] }, (reason) => output.err(`regent: ${reason}\n`));
   const { settings, features } = await prepareDaemon(given, options.config, isEgressGiven);
   // The restarted process could not read a pipe again.
   if (options.config === undefined || !isPipe(options.config)) restartIfCompiled();

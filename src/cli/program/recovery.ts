@@ -12,8 +12,9 @@ function withRepository(command: Command): Command {
 export function addRecoveryCommands(program: Command, act: Act): void {
   program.commandsGroup('Back up and recover:');
   common(withCluster(withRepository(program.command('backup'))))
-    .description('back up files, etcd keys, settings and secrets, or list the backups')
-    .addArgument(new Argument('[action]', 'what to do').choices(['create', 'list']).default('create'))
+    .description('back up files, etcd keys, settings and secrets, or list or remove backups')
+    .addArgument(new Argument('[action]', 'what to do').choices(['create', 'list', 'remove']).default('create'))
+    .argument('[id]', 'the backup to remove')
     .addHelpText('after', '\nExample:\n  ./regent backup --repository /mnt/backups/regent --password-file /root/backup-password')
     .action(act(async () => (await import('../commands/backup.ts')).backup));
 

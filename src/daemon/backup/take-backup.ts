@@ -30,6 +30,13 @@ export async function listOwn(daemon: DaemonContext, access: RepositoryAccess, s
   return (await listRepository(access, signal)).filter((backup) => isSameCluster(backup, identity));
 }
 
+export function removeOwn(daemon: DaemonContext, access: RepositoryAccess, id: string, signal: AbortSignal): Promise<Backup> {
+  return fencedRepository(daemon, access, signal).remove(id, identityOf(daemon));
+}
+
+const fencedRepository = ({ store }: DaemonContext, access: RepositoryAccess, signal: AbortSignal): BackupRepository =>
+  fence(new BackupRepository(access, signal), store, ['list', 'readManifest', 'readArchive']);
+
 export interface SavedBackup {
   readonly result: BackupResult;
   /** It has listed the backups, which `expire` needs. */
@@ -40,7 +47,7 @@ export async function takeBackup(
   daemon: DaemonContext,
   access: RepositoryAccess,
   signal: AbortSignal,
-  { mustExist, onProgress }: { readonly mustExist: boolean; readonly onProgress: (bytes: number) => void },
+  { onProgress, ...options }: { readonly mustExist: boolean; readonly isScheduled: boolean; readonly onProgress: (bytes: number) => void },
 ): Promise<SavedBackup> {
   const { settings } = daemon;
   const warnings = new Set<string>();
@@ -52,8 +59,8 @@ export async function takeBackup(
       yield chunk;
     }
   };
-  const repository = fence(new BackupRepository(access, signal), daemon.store, ['list', 'readManifest', 'readArchive']);
-  const backup = await repository.save(identityOf(daemon), archive, () => readState(daemon, warn, signal), { mustExist });
+  const repository = fencedRepository(daemon, access, signal);
+  const backup = await repository.save(identityOf(daemon), archive, () => readState(daemon, warn, signal), options);
   return { result: { ...backup, warnings: [...warnings] }, repository };
 }
 
@@ -62,7 +69,7 @@ async function readState(daemon: DaemonContext, warn: (message: string) => void,
   const servers = infraEtcdFrom(settings.infraEtcd, settings);
   const secrets = await exportSecrets({ servers, clusterName: settings.name, keyFile: settings.keyFile });
   return {
-    ...readHostFiles({ ...settings, ...changedAtRunTime(daemon.status()) }, warn, settings.readDeployed?.()),
+    ...(await readHostFiles({ ...settings, ...changedAtRunTime(daemon.status()) }, warn, settings.readDeployed?.())),
     ...(await readFolderAccounts(settings.keyFile, warn, signal)),
     secrets: Object.fromEntries(Object.entries(secrets).filter(([name]) => name !== historySecret && name !== failoversSecret)),
   };

@@ -3,8 +3,14 @@ import { randomUUID } from 'node:crypto';
 import { addAbortListener } from 'node:events';
 import { setTimeout as delay } from 'node:timers/promises';
 import { createActor } from 'xstate';
-import { checkAccess, configuredAccess, requirePasswordFile, type RepositoryAccess } from '../../adapters/backup/access.ts';
-import { createBackup, listBackups } from '../../api/routes/backups.ts';
+import {
+  checkAccess,
+  configuredAccess,
+  refuseContainerFiles,
+  requirePasswordFile,
+  type RepositoryAccess,
+} from '../../adapters/backup/access.ts';
+import { createBackup, listBackups, removeBackup } from '../../api/routes/backups.ts';
 import { backupStatusOf, composeBackups } from '../../composition.ts';
 import type { BackupResult } from '../../domain/backup/backups.ts';
 import { parseTimeOfDay } from '../../domain/backup/time-of-day.ts';
@@ -28,19 +34,25 @@ export const backups: Feature = (daemon) => {
   const { backupRepository = null } = settings;
   if (backupRepository !== null) requirePasswordFile(settings);
   /** The requests' credentials stay here, because the inspector shows and records the statechart's events. */
-  const requests = new Map<string, { readonly access: RepositoryAccess; bytes: number }>();
+  const requests = new Map<string, { readonly given: RepositoryAccess | undefined; bytes: number }>();
   let saved: SavedBackup | undefined;
   const port: BackupStore = {
     ...historyIn(store),
-    list: async (signal) => (await load()).listOwn(daemon, configuredAccess(settings), signal),
-    async save({ id }, mustExist, onProgress, signal) {
+    list: async (signal) => (await load()).listOwn(daemon, await configuredAccess(settings), signal),
+    async save({ id, kind }, mustExist, onProgress, signal) {
       signal.throwIfAborted();
-      const request = requests.get(id) ?? { access: configuredAccess(settings), bytes: 0 };
+      const request = requests.get(id) ?? { given: undefined, bytes: 0 };
+      const access = request.given ?? (await configuredAccess(settings));
+      const usesOwnPassword = request.given === undefined && daemon.status().isLocal === true;
+      await refuseContainerFiles(access.location, usesOwnPassword ? settings.backupPasswordFile : undefined);
       let reported = 0;
       const progress = setInterval(() => request.bytes !== reported && onProgress((reported = request.bytes)), 5 * progressEveryMs);
       using _ = { [Symbol.dispose]: () => clearInterval(progress) };
-      saved = await (await load()).takeBackup(daemon, request.access, signal, { mustExist, onProgress: (read) => (request.bytes = read) });
-      return saved.result;
+      const options = { mustExist, isScheduled: kind === 'scheduled', onProgress: (read: number) => (request.bytes = read) };
+      const taken = await (await load()).takeBackup(daemon, access, signal, options);
+      // An abandoned backup must not replace its successor.
+      signal.throwIfAborted();
+      return (saved = taken).result;
     },
     expire: async (latest, keep, signal) => (await saved?.repository.expire(latest, keep, signal)) ?? [],
   };
@@ -69,7 +81,12 @@ export const backups: Feature = (daemon) => {
   daemon.onStop(() => writes.ended());
   daemon.extendStatus(() => ({ backup: backupStatusOf(actor.getSnapshot().context, actor.getSnapshot().hasTag('running')) }));
 
-  api.handle(listBackups, async (_, { signal }) => ({ backups: await (await load()).listRepository(configuredAccess(settings), signal) }));
+  api.handle(listBackups, async (_, { signal }) => ({
+    backups: await (await load()).listRepository(await configuredAccess(settings), signal),
+  }));
+  api.handle(removeBackup, async ({ id }, { signal }) => ({
+    removed: await (await load()).removeOwn(daemon, await configuredAccess(settings), id, signal),
+  }));
 
   api.stream(createBackup, async ({ repository }, { signal, send, client }) => {
     // A backup contains the key file and the API's CA, which would outlast the client's certificate.
@@ -77,7 +94,8 @@ export const backups: Feature = (daemon) => {
       throw new RegentError('REGENT_FORBIDDEN', 'a remote client can back up only to the configured repository', {
         next: "Omit --repository, or run the command on the daemon's host.",
       });
-    const request = { access: repository === undefined ? configuredAccess(settings) : checkAccess(repository), bytes: 0 };
+    const { location } = await (repository === undefined ? configuredAccess(settings) : checkAccess(repository));
+    const request = { given: repository && { ...repository, location }, bytes: 0 };
     if (ended === undefined)
       throw new RegentError('REGENT_NOT_NOW', 'this daemon is not the active one', { next: 'Run `./regent status`.' });
     signal.throwIfAborted();
@@ -93,7 +111,7 @@ export const backups: Feature = (daemon) => {
     requests.set(id, request);
     actor.send({
       type: 'backup.request',
-      job: { id, kind: repository === undefined ? 'manual' : 'adHoc', repository: request.access.location },
+      job: { id, kind: repository === undefined ? 'manual' : 'adHoc', repository: location },
     });
     const backup = await promise.finally(() => {
       if (signal.aborted) actor.send({ type: 'backup.withdraw', id });

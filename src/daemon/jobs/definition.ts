@@ -1,5 +1,4 @@
 /** Turns what a user has typed into a job's settings. Each function throws a `UsageError` for invalid input. */
-import { realpath } from 'node:fs/promises';
 import { posix } from 'node:path';
 import { noReportDomains, readNotifyConfig } from '../../adapters/notify/destinations.ts';
 import { UsageError } from '../../domain/errors.ts';
@@ -8,6 +7,7 @@ import { refuse } from '../../domain/jobs/requests.ts';
 import { checkSchedule, nextDueMs, zoneNamed, type Schedule } from '../../domain/jobs/schedule.ts';
 import { fromJupyterRoot } from '../../domain/mesos/task-info.ts';
 import { instantOf, zoneName } from '../../domain/time-zone.ts';
+import { realUserPath } from '../../util/user-paths.ts';
 
 const dayMs = 86_400_000;
 
@@ -15,7 +15,7 @@ const dayMs = 86_400_000;
 export async function notebookOf(given: string, notebookDir: string | undefined): Promise<string> {
   let path = posix.normalize(given);
   if (notebookDir !== undefined && posix.isAbsolute(path)) {
-    const folders = [notebookDir, await realpath(notebookDir).catch(() => notebookDir)];
+    const folders = [notebookDir, await realUserPath(notebookDir).catch(() => notebookDir)];
     path = folders.map((folder) => posix.relative(folder, given)).find((relative) => !relative.startsWith('../')) ?? path;
   }
   const notebook = posix.normalize(fromJupyterRoot(path));

@@ -13,6 +13,8 @@ export interface Backup {
   readonly atMs: number;
   /** The size before deduplication and compression. */
   readonly bytes: number;
+  /** Whether the schedule took it. Releases up to 0.8.0 did not record that. */
+  readonly isScheduled?: boolean;
 }
 
 export interface BackupResult extends Backup {
@@ -91,14 +93,15 @@ export type ClusterIdentity = Pick<Backup, 'cluster' | 'clusterId'>;
 export const isSameCluster = (a: ClusterIdentity, b: ClusterIdentity): boolean => a.cluster === b.cluster && a.clusterId === b.clusterId;
 
 /**
- * The earlier backups to delete once `latest` is complete. Those of other clusters never expire.
+ * The earlier backups to delete once `latest` is complete. Only this cluster's scheduled backups count, and only they expire.
  *
  * @param keep a count that includes `latest`, a duration, or `all`
  */
 export function expiredBackups<T extends Backup>(earlier: readonly T[], latest: Backup, keep: string): readonly T[] {
+  if (latest.isScheduled !== true) return [];
   // A backup with a later date was taken before the clock was set back, so it must not displace those taken since.
   const own = earlier
-    .filter((backup) => isSameCluster(backup, latest) && backup.id !== latest.id)
+    .filter((backup) => backup.isScheduled === true && isSameCluster(backup, latest) && backup.id !== latest.id)
     .toSorted((a, b) => Number(a.atMs > latest.atMs) - Number(b.atMs > latest.atMs) || b.atMs - a.atMs);
   const keepMs = durationMs(keep);
   if (keepMs === null) return /^[1-9]\d*$/.test(keep) ? own.slice(Number(keep) - 1) : [];

@@ -1,5 +1,5 @@
 /** A wall-clock time in a named zone, so that hosts with different zones agree on it. */
-import { instantOf, periodAt } from '../time-zone.ts';
+import { instantOf, periodAt, zoneName } from '../time-zone.ts';
 
 export interface TimeOfDay {
   /** `HH:MM` */
@@ -14,13 +14,9 @@ const dayMs = 86_400_000;
  * is inverted, so both are invalid.
  */
 export function parseTimeOfDay(text: string): TimeOfDay | null {
-  const [, plainTime, timeZone] = /^((?:[01]\d|2[0-3]):[0-5]\d) (UTC|Etc\/UTC|(?!Etc\/)[a-z]+(?:\/[a-z_-]+)+)$/i.exec(text) ?? [];
-  if (plainTime === undefined || timeZone === undefined) return null;
-  try {
-    return { plainTime, timeZone: new Intl.DateTimeFormat('en', { timeZone }).resolvedOptions().timeZone };
-  } catch {
-    return null;
-  }
+  const [, plainTime, zone = ''] = /^((?:[01]\d|2[0-3]):[0-5]\d) (UTC|Etc\/UTC|(?!Etc\/)[a-z]+(?:\/[a-z_-]+)+)$/i.exec(text) ?? [];
+  const timeZone = zoneName(zone);
+  return plainTime === undefined || timeZone === null ? null : { plainTime, timeZone };
 }
 
 /**

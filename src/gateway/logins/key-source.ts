@@ -2,7 +2,8 @@
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { rotatedKeyFile, type LoginKey } from '../../protocols/login-keys.ts';
-import { tryReadJson } from '../../util/files.ts';
+import { tryJson } from '../../util/json.ts';
+import { readUserFile } from '../../util/user-paths.ts';
 
 /** Resolves to the key with this id. Rejects if that is not the current key, or has not arrived yet. */
 export type KeySource = (id: string) => Promise<LoginKey>;
@@ -16,7 +17,8 @@ export function keySource(firstKey: string, file: string | undefined): KeySource
   const derivedIds = [''];
   return async (id) => {
     if (derivedIds.slice(0, -1).includes(id)) throw new Error('the accounts name a login key that has been replaced');
-    const key = (file === undefined ? null : tryReadJson<LoginKey>(rotatedKeyFile(file))) ?? { id: '', secret: firstKey };
+    const rotated = file === undefined ? null : await readUserFile(rotatedKeyFile(file)).catch(() => null);
+    const key = (tryJson(rotated?.content.toString() ?? '') as LoginKey | undefined) ?? { id: '', secret: firstKey };
     if (key.id === id) return key;
     if (script === undefined) throw new Error("the accounts need a login key that this host's daemon has not delivered");
     const { stdout } = await promisify(execFile)(process.execPath, [...(JSON.parse(script) as string[]), id], { timeout: scriptTimeoutMs });

@@ -1,7 +1,7 @@
 /** Checks of the settings that `up` and `run` share. */
 import { X509Certificate } from 'node:crypto';
 import { createSecureContext } from 'node:tls';
-import { configuredAccess } from '../../adapters/backup/access.ts';
+import { configuredAccess, refuseContainerFiles } from '../../adapters/backup/access.ts';
 import { readMesosAccess } from '../../adapters/mesos/access.ts';
 import { activeAgents, checkSchedulerLogin } from '../../adapters/mesos/operator.ts';
 import { readNotifyConfig } from '../../adapters/notify/destinations.ts';
@@ -24,8 +24,8 @@ export function sharedChecks(settings: Settings): Checks {
         : ok((await readNotifyConfig(settings.notify)).destinations.map(({ label }) => label).join(', ')),
     ...(settings.backupRepository !== undefined && {
       restic: () => checkPrograms({ restic: 'restic' }),
-      backup: () => {
-        configuredAccess(settings);
+      backup: async () => {
+        await refuseContainerFiles((await configuredAccess(settings)).location);
         return ok('password and credentials are readable');
       },
     }),

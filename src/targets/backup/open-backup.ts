@@ -27,11 +27,11 @@ export interface RestoreRequest {
   readonly options: RestoreOptions;
 }
 
-export function restoreRequest(wanted: string | undefined, options: RestoreOptions): RestoreRequest {
+export async function restoreRequest(wanted: string | undefined, options: RestoreOptions): Promise<RestoreRequest> {
   const sources = sourcesOf(options, process.env);
   const given = readSettings(sources);
   const name = sources.some(({ values }) => values['name'] !== undefined) ? given.name : undefined;
-  return { wanted, name, access: givenRepository(options, process.env) ?? configuredAccess(given), options };
+  return { wanted, name, access: (await givenRepository(options, process.env)) ?? (await configuredAccess(given)), options };
 }
 
 /** @param resumedIdOf the backup of a cluster's interrupted restore, which is kept even if a newer one has appeared */

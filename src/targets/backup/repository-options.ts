@@ -21,7 +21,7 @@ export function credentialFilesOf(options: Options, environment: NodeJS.ProcessE
 }
 
 /** The repository that --repository names; `undefined` without that option. */
-export function givenRepository(options: Options, environment: NodeJS.ProcessEnv): RepositoryAccess | undefined {
+export async function givenRepository(options: Options, environment: NodeJS.ProcessEnv): Promise<RepositoryAccess | undefined> {
   const { repository, passwordFile, credentialsFile } = options as Readonly<Record<string, string | undefined>>;
   if (repository === undefined) {
     if ((passwordFile ?? credentialsFile) !== undefined) throw new UsageError('--password-file and --credentials-file need --repository');

@@ -2,13 +2,13 @@
 import { mkdirSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import type { RepositoryAccess } from '../../adapters/backup/access.ts';
-import { fileFlags, isFile } from '../../adapters/backup/host-files.ts';
+import { fileFlags } from '../../adapters/backup/host-files.ts';
 import { markSecret } from '../../adapters/ssh/jobs.ts';
 import { accountsSecret, type Manifest } from '../../adapters/backup/manifest.ts';
 import type { BackupRepository } from '../../adapters/backup/repository.ts';
 import { restoreShare, type ShareOptions } from '../../adapters/backup/restore-share.ts';
 import type { Backup } from '../../domain/backup/backups.ts';
-import { replaceFile } from '../../util/files.ts';
+import { isFile, replaceFile } from '../../util/files.ts';
 import { Progress, warn, type Output } from '../../util/output.ts';
 import { describeBackup, formatSize } from './format.ts';
 import type { SettingSource } from '../../domain/settings.ts';

@@ -13,6 +13,7 @@ export function localTarget(name: string): Target {
     connect,
     async connectForBackup(repository, files) {
       const { cluster } = readClusterFiles(name);
+      await (await import('../../adapters/backup/access.ts')).refuseContainerFiles(repository.location, files['password-file']);
       const { notebookDir } = cluster;
       const { refuseRepository } = await import('../host-folders/named-files.ts');
       const { folder } = (await import('./share/share.ts')).shareOf(cluster);

@@ -19,7 +19,8 @@ const env = { PATH: process.env['PATH'], RESTIC_REPOSITORY: access.location, RES
 const repository = new BackupRepository(access);
 const bytes = randomBytes(1_000_000);
 const entries = (folder: string): readonly string[] => readdirSync(join(access.location, folder));
-const first = await repository.save(cluster, () => [bytes], emptyState);
+const scheduled = { isScheduled: true };
+const first = await repository.save(cluster, () => [bytes], emptyState, scheduled);
 
 test('an archive with another checksum than its manifest is reported as damaged', async () => {
   const manifest = await repository.readManifest(first);
@@ -42,7 +43,7 @@ test('a backup that fails in the archive or before the manifest is not listed', 
 
 test("retention removes a stale lock, expired backups and failed ones, but not the user's own snapshots", async () => {
   execFileSync('restic', ['--no-cache', 'backup', '--stdin', '--tag=regent'], { env, input: 'mine' });
-  const latest = await repository.save(cluster, () => [bytes], emptyState);
+  const latest = await repository.save(cluster, () => [bytes], emptyState, scheduled);
   const locks = entries('locks');
   const killed = spawn('restic', ['--no-cache', 'backup', '--stdin'], { env });
   await until('restic holds a lock', () => entries('locks').some((lock) => lock.length === 64 && !locks.includes(lock)));
@@ -59,7 +60,7 @@ test('a restore and retention take the last complete backup as the newest, whate
   const nowMs = Date.now();
   const save = (days: number, readState = emptyState) => {
     t.mock.method(Date, 'now', () => nowMs + days * 86_400_000);
-    return own.save(cluster, () => [Buffer.from(`day ${days}`)], readState);
+    return own.save(cluster, () => [Buffer.from(`day ${days}`)], readState, scheduled);
   };
   const ahead = await save(400);
   const partial = save(401, () => Promise.reject(new Error('store lost')));
@@ -70,6 +71,19 @@ test('a restore and retention take the last complete backup as the newest, whate
   assert.deepEqual(await own.expire(newest, '1'), [ahead.id]);
   assert.deepEqual(await own.list(), [newest]);
   assert.equal(String(await buffer(own.readArchive(newest, await own.readManifest(newest)))), 'day -400');
+});
+
+test('a manual backup neither expires nor displaces a scheduled one, and only its own cluster removes it', async () => {
+  const own = new BackupRepository({ ...access, location: newFolder() });
+  const save = (options = {}) => own.save(cluster, () => [Buffer.from('files')], emptyState, options);
+  const [earlier, manual] = [await save(scheduled), await save()];
+  assert.deepEqual(await own.expire(manual, '1'), []);
+  const latest = await save(scheduled);
+  assert.deepEqual(await own.expire(latest, '1'), [earlier.id]);
+  await assert.rejects(own.remove(manual.id, { ...cluster, clusterId: 'bb' }), { code: 'REGENT_NO_BACKUP' });
+  await assert.rejects(own.remove(manual.id.slice(0, 6)), { code: 'REGENT_NO_BACKUP' });
+  assert.deepEqual(await own.remove(manual.id, cluster), manual);
+  assert.deepEqual(await own.list(), [latest]);
 });
 
 test('a stale file handle starts the archive over', async () => {

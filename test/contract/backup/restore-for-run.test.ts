@@ -26,8 +26,11 @@ test('a restore for run writes the share, the secrets and a configuration, under
   const tokenOf = (clusterName: string, file: string, created: string): Promise<string> =>
     createClusterStore({ endpoints: [url], clusterName, keyFile: file }).secret('jupyter-token', () => Promise.resolve(created.repeat(64)));
   const token = await tokenOf('lab', keyFile, 'a');
-  const access = configuredAccess(settings);
-  const state = { ...readHostFiles(settings, assert.fail), secrets: await exportSecrets({ servers: [url], clusterName: 'lab', keyFile }) };
+  const access = await configuredAccess(settings);
+  const state = {
+    ...(await readHostFiles(settings, assert.fail)),
+    secrets: await exportSecrets({ servers: [url], clusterName: 'lab', keyFile }),
+  };
   sampleFiles('create', original);
   await new BackupRepository(access).save(
     cluster,
@@ -50,7 +53,7 @@ test('a restore for run writes the share, the secrets and a configuration, under
   assert.equal(readFileSync(restored.mesosSecretFile ?? '', 'utf8'), 'mesos secret');
   assert.equal(statSync(restored.mesosSecretFile ?? '').mode & 0o777, 0o600);
   assert.equal(readFileSync(restored.keyFile ?? '', 'base64'), state.keyFile);
-  assert.deepEqual(configuredAccess(restored), access);
+  assert.deepEqual(await configuredAccess(restored), access);
   assert.equal(await tokenOf('copy', restored.keyFile ?? '', 'b'), token);
   assert.equal(sampleFiles('list', share), sampleFiles('list', original));
   assert.equal(JSON.parse((await restore('--json')).stdout).error.code, 'REGENT_CLUSTER_EXISTS');
@@ -71,9 +74,9 @@ test("a restore for run keeps the storage of a cluster of run, but not a local c
     await createClusterStore({ endpoints: [url], clusterName: `old-${deployment}`, keyFile }).secret('jupyter-token', async () =>
       'a'.repeat(64),
     );
-    const state = { ...readHostFiles(settings, assert.fail), deployment, secrets: {} };
+    const state = { ...(await readHostFiles(settings, assert.fail)), deployment, secrets: {} };
     sampleFiles('create', original);
-    await new BackupRepository(configuredAccess(settings)).save(
+    await new BackupRepository(await configuredAccess(settings)).save(
       cluster,
       () => [archiveOf(original)],
       () => Promise.resolve(state),
@@ -95,11 +98,11 @@ test('a restore warns of a backup that is dated in the future, and prefers one t
   writeFileSync(backupPasswordFile, 'secret\n', { mode: 0o600 });
   const settings = { ...gatherSettings({ name: 'lab', infraEtcd: url, backupRepository: location, backupPasswordFile }, {}), keyFile };
   await createClusterStore({ endpoints: [url], clusterName: 'lab', keyFile }).secret('jupyter-token', async () => 'a'.repeat(64));
-  const state = { ...readHostFiles(settings, assert.fail), secrets: {} };
+  const state = { ...(await readHostFiles(settings, assert.fail)), secrets: {} };
   sampleFiles('create', original);
   t.mock.timers.enable({ apis: ['Date'], now: Date.now() + 365 * 86_400_000 });
-  const save = () =>
-    new BackupRepository(configuredAccess(settings)).save(
+  const save = async () =>
+    new BackupRepository(await configuredAccess(settings)).save(
       cluster,
       () => [archiveOf(original)],
       () => Promise.resolve(state),

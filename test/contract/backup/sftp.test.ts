@@ -46,11 +46,13 @@ test('a backup over SFTP reads back unchanged, and an unknown host key or client
   await startServer(root, port);
   const variables = { SSH_IDENTITY_FILE: join(root, 'client'), SSH_KNOWN_HOSTS_FILE: join(root, 'known_hosts') };
   const access = { location: `sftp://root@127.0.0.1:${port}//backups`, password: 'secret', variables };
-  const repository = new BackupRepository(checkAccess(access));
+  const repository = new BackupRepository(await checkAccess(access));
   await assert.rejects(repository.list(), { code: 'REGENT_BACKUP_REPOSITORY', next: /SSH_KNOWN_HOSTS_FILE/ });
 
   writeFileSync(variables.SSH_KNOWN_HOSTS_FILE, `[127.0.0.1]:${port} ${readFileSync(join(root, 'host.pub'), 'utf8')}`);
-  const stranger = new BackupRepository(checkAccess({ ...access, variables: { ...variables, SSH_IDENTITY_FILE: join(root, 'host') } }));
+  const stranger = new BackupRepository(
+    await checkAccess({ ...access, variables: { ...variables, SSH_IDENTITY_FILE: join(root, 'host') } }),
+  );
   await assert.rejects(stranger.list(), { code: 'REGENT_BACKUP_REPOSITORY', next: /SSH_IDENTITY_FILE/ });
 
   const bytes = randomBytes(1_000_000);

@@ -1534,7 +1534,7 @@ export const mutants: readonly Mutant[] = [
     'backup',
     'backups-overlap',
     'a backup starts before a cancelled one has ended',
-    "writes.add('repository', () => store.save",
+    'useRepository(signal, () => store.save',
     'Promise.try(() => store.save',
   ),
   machine(

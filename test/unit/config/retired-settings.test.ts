@@ -92,7 +92,7 @@ test("a deployment's record loses what is retired", () => {
   assert.deepEqual(parseRecord(JSON.stringify(recordWith(stored)), 'the record'), recordWith(kept));
 });
 
-test('a backup loses what is retired, when it is restored and when it is written', () => {
+test('a backup loses what is retired, when it is restored and when it is written', async () => {
   const manifestWith = (values: object): object => ({
     format: 1,
     deployment: 'up',
@@ -112,7 +112,7 @@ test('a backup loses what is retired, when it is restored and when it is written
 
   writeOldSettings();
   write('rig.json', '{}');
-  const files = readHostFiles({ ...readSettings([]), keyFile: write('key', 'key') }, assert.fail);
+  const files = await readHostFiles({ ...readSettings([]), keyFile: write('key', 'key') }, assert.fail);
   assert.doesNotMatch(JSON.stringify(files), /former-mode|buffered/);
 });
 

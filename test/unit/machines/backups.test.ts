@@ -40,8 +40,10 @@ function hourly(policy: Partial<BackupPolicy> = {}) {
     do await new Promise(setImmediate);
     while (clock.step(endMs));
   };
+  let writes = new Queues();
   function startDaemon() {
-    const machine = composeBackups(port, now, { holdsLease: () => true, isHealthy: () => site.isHealthy, pause, writes: new Queues() });
+    writes = new Queues();
+    const machine = composeBackups(port, now, { holdsLease: () => true, isHealthy: () => site.isHealthy, pause, writes });
     const input = { repository: '/b', intervalMs: 60 * minuteMs, time: null, keep: 'all', ...policy };
     const actor = createActor(machine, { input, clock });
     actor.on('decision', ({ code }) => events.push({ code, minute: clock.now() / minuteMs }));
@@ -60,7 +62,7 @@ function hourly(policy: Partial<BackupPolicy> = {}) {
     };
   }
   const minutesOf = (code: string) => events.filter((event) => event.code === code).map(({ minute }) => minute);
-  return { site, port, startDaemon, advance, minutesOf };
+  return { site, port, startDaemon, advance, minutesOf, writes: { ended: () => writes.ended() } };
 }
 
 test("a daemon continues the schedule from the repository's latest backup", async () => {
@@ -159,6 +161,24 @@ test('the next daemon reports a backup during which its predecessor died', async
   const next = startDaemon();
   await advance(1);
   assert.partialDeepStrictEqual(next.status().lastFailure, { code: 'REGENT_BACKUP_INCOMPLETE' });
+});
+
+test('a backup that never returns delays neither the next one nor the exit', async () => {
+  const { port, startDaemon, advance, minutesOf, writes } = hourly();
+  const save = port.save.bind(port);
+  port.save = () => new Promise(() => undefined);
+  const daemon = startDaemon();
+  await advance(61);
+  port.save = save;
+  await daemon.request('adHoc', '/other');
+  assert.deepEqual([minutesOf('backup.failed'), minutesOf('backup.completed')], [[60], [61]]);
+  port.save = () => new Promise(() => undefined);
+  await daemon.request('manual');
+  await daemon.stop();
+  let hasEnded = false;
+  void writes.ended().then(() => (hasEnded = true));
+  await advance(0.1);
+  assert.ok(hasEnded);
 });
 
 test('a backup fails an hour after its last progress', async () => {

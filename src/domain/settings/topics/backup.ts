@@ -37,5 +37,5 @@ export const backupSettings = topic('Backup:', [
   setting('backupCredentialsFile', path(), { help: 'S3 or SFTP credentials, as NAME=VALUE lines (mode 0600)', commands, effect }),
   setting('backupInterval', interval, { help: 'time between scheduled backups, at least a minute', fallback: '1d', commands, effect }),
   setting('backupTime', timeOfDay, { help: 'time of day from which backup-interval counts', commands, effect }),
-  setting('backupKeep', retention, { help: 'backups to keep', fallback: 14, commands, effect }),
+  setting('backupKeep', retention, { help: 'scheduled backups to keep', fallback: 14, commands, effect }),
 ]);

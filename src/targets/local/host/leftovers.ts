@@ -37,5 +37,7 @@ export function findLeftovers(name: string): readonly string[] {
 }
 
 export function describeProcess(pid: number): string {
-  return `process ${pid} (${(tryRead(`/proc/${pid}/cmdline`) ?? '').replaceAll('\0', ' ').slice(0, 120).trim()})`;
+  // A killed process whose last thread waits in the kernel has no command line.
+  const command = tryRead(`/proc/${pid}/cmdline`) || (tryRead(`/proc/${pid}/comm`) ?? '');
+  return `process ${pid} (${command.replaceAll('\0', ' ').slice(0, 120).trim()})`;
 }

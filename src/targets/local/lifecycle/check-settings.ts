@@ -16,7 +16,7 @@ import { findMaster } from './join-mesos.ts';
 /** Checks the settings and the files that they name, and changes nothing. */
 export async function checkGivenSettings(plan: MergedSettings): Promise<void> {
   const { settings } = plan;
-  checkBackupSettings(plan);
+  await checkBackupSettings(plan);
   // A saved file that has since been lost fails the notifications, but not the cluster.
   if (settings.notify !== undefined && 'notify' in plan.explicit && !('notify' in plan.inherited)) await readNotifyConfig(settings.notify);
   await checkSettings(settings);

@@ -9,6 +9,7 @@ import { readFormerDescription, readDescription, clusterPaths, servicesFolder, t
 import { deleteContainerRecords, removeContainers } from '../docker/docker.ts';
 import { tableOf } from '../network/firewall.ts';
 import { deleteInfraEtcdData } from '../control-plane/infra-etcd-snapshot.ts';
+import { abandonHungPrograms } from '../host/hung-programs.ts';
 import { journalOf } from '../host/journal.ts';
 import { findLeftovers, linksOf, namespacesOf } from '../host/leftovers.ts';
 import { machineLock, withLock } from '../../../util/lock.ts';
@@ -105,6 +106,7 @@ async function killProcesses(name: string, cluster: LocalCluster | null): Promis
   );
   await stopSupervisors(services);
   await terminateProcesses(() => clusterPids(name));
+  abandonHungPrograms(name);
   for (const namespace of namespacesOf(name)) await terminateProcesses(() => processesIn(`/var/run/netns/${namespace}`));
   if (cluster !== null) deleteContainerRecords(cluster);
 }

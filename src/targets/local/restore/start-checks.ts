@@ -1,18 +1,18 @@
 /** What backups require of a local cluster's start. */
 import { rmSync } from 'node:fs';
-import { configuredAccess, refusePurgedPath, requirePasswordFile } from '../../../adapters/backup/access.ts';
+import { configuredAccess, refuseContainerFiles, refusePurgedPath, requirePasswordFile } from '../../../adapters/backup/access.ts';
 import { RegentError } from '../../../domain/errors.ts';
 import { hint } from '../../../domain/hint.ts';
 import type { MergedSettings } from '../settings/merge-settings.ts';
 import { readRestoreRecord, restoreRecordPath } from './record.ts';
 
 /** Reads the files only when a backup setting is given: a file that is lost later fails the backups, but not the cluster. */
-export function checkBackupSettings({ settings, explicit, inherited }: MergedSettings): void {
+export async function checkBackupSettings({ settings, explicit, inherited }: MergedSettings): Promise<void> {
   const given = Object.keys(explicit).filter((flag) => flag.startsWith('backup-') && !(flag in inherited));
   if (settings.backupRepository === undefined) return;
   const passwordFile = requirePasswordFile(settings);
-  if (given.length > 0) configuredAccess(settings);
-  if (given.includes('backup-password-file')) refusePurgedPath(passwordFile, 'the backup password file');
+  if (given.length > 0) await refuseContainerFiles((await configuredAccess(settings)).location, passwordFile);
+  if (given.includes('backup-password-file')) await refusePurgedPath(passwordFile, 'the backup password file');
 }
 
 /**

@@ -73,7 +73,7 @@ function needs({ deployment }: Placement): Needs {
 async function checkBackupAccess({ deployment, host }: Placement): Promise<void> {
   const settings = settingsOf(deployment);
   if (settings.backupRepository === undefined) return;
-  const { location, variables } = configuredAccess(settings);
+  const { location, variables } = await configuredAccess(settings);
   if (parseLocation(location)?.kind === 'folder' && statSync(location).dev === statSync('/').dev)
     throw new UsageError(
       `backup-repository: ${location} is on the root disk of ${host.name}, so backups would stop when the active daemon moves`,

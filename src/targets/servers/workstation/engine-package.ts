@@ -1,12 +1,11 @@
 /** Turns `mesos-package` or `calico-package` into an artifact: a folder or .deb file as it is, a download or an archive through a cache. */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { isFile } from '../../../adapters/backup/host-files.ts';
 import { RegentError, errorMessageOf } from '../../../domain/errors.ts';
 import { isUrl } from '../../../domain/settings/topics/servers.ts';
 import { fillOnce, sha256Of } from '../../../provision/engines/cache.ts';
 import { unpackCalicoRelease } from '../../../provision/engines/calico-release.ts';
-import { readStart } from '../../../util/files.ts';
+import { isFile, readStart } from '../../../util/files.ts';
 import { workstationCache } from '../access/cache.ts';
 import { checkEnginePackage, type EngineName } from '../parts/engines/programs.ts';
 import type { Artifact } from '../server.ts';

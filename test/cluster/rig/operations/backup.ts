@@ -115,7 +115,10 @@ export function backupTests(): void {
     await asUser('etcdctl put backup/text hello; head -c 5000 /dev/urandom | etcdctl put backup/binary');
     await addJobForBackup();
     const expected = await contents();
+    const scheduled = await listed();
     const saved = JSON.parse(await regent('backup', '--json')) as Backup;
+    assert.deepEqual(await listed(), [saved.id, ...scheduled]);
+    await regent('backup', 'remove', ...scheduled);
     assert.deepEqual(await listed(), [saved.id]);
     assert.ok(!JSON.stringify(await api.status()).includes(password));
     assert.equal((await tryCommand('grep', ['-rF', '-f', passwordFile, clusterPaths(name).log])).exitCode, 1);

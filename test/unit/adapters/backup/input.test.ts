@@ -11,7 +11,7 @@ import { UsageError } from '../../../../src/domain/errors.ts';
 const variables = { AWS_ACCESS_KEY_ID: 'id', AWS_SECRET_ACCESS_KEY: 'key' };
 const check = (changes: Partial<RepositoryAccess>) => checkAccess({ location: '/mnt/backups', password: 'p', variables, ...changes });
 
-test('folders, SFTP and S3 are accepted', () => {
+test('folders, SFTP and S3 are accepted', async () => {
   const locations = [
     '/var/lib/regent-backups',
     'sftp:nas:backups',
@@ -19,10 +19,10 @@ test('folders, SFTP and S3 are accepted', () => {
     's3:s3.example.org/b',
     's3:http://a:9000/b/c',
   ];
-  for (const location of locations) assert.equal(check({ location }).location, location);
+  for (const location of locations) assert.equal((await check({ location })).location, location);
 });
 
-test('invalid locations and credentials are refused without being quoted', () => {
+test('invalid locations and credentials are refused without being quoted', async () => {
   const locations = ['', 'rclone:x', 's3:https://id:SECRET@a/b', 'sftp:me:SECRET@nas:/b', 'sftp://me:SECRET@nas/b', 'sftp:-v:b', 's3:host'];
   const invalid: Partial<RepositoryAccess>[] = [
     ...locations.map((location) => ({ location })),
@@ -33,18 +33,15 @@ test('invalid locations and credentials are refused without being quoted', () =>
     { location: 's3:a/b', variables: {} },
   ];
   for (const changes of invalid)
-    assert.throws(
-      () => check(changes),
-      (error) => error instanceof UsageError && !/\bSECRET\b/.test(error.message),
-    );
+    await assert.rejects(check(changes), (error) => error instanceof UsageError && !/\bSECRET\b/.test(error.message));
 });
 
-test('a repository that a purge would delete is refused, also behind a link', (t) => {
+test('a repository that a purge would delete is refused, also behind a link', async (t) => {
   const folder = mkdtempSync(join(tmpdir(), 'regent-backup-'));
   t.after(() => rmSync(folder, { recursive: true }));
   symlinkSync('/var/lib', join(folder, 'link'));
   for (const location of ['/var/lib/regent/a/b', '/mnt/../var/log/regent/a', '/run/regent', join(folder, 'link/regent/a/b')])
-    assert.throws(() => check({ location }), /down --purge/);
+    await assert.rejects(check({ location }), /down --purge/);
 });
 
 test('a manifest of format 1 opens, and a newer or damaged one is refused', () => {

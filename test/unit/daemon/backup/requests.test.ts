@@ -7,7 +7,7 @@ import type { DaemonContext } from '../../../../src/daemon/context.ts';
 import { backups } from '../../../../src/daemon/features/backups.ts';
 import { RegentError } from '../../../../src/domain/errors.ts';
 
-const repository = { location: '/b', password: 'correct horse', variables: {} };
+const repository = { location: 'sftp:nas:b', password: 'correct horse', variables: {} };
 
 async function standby() {
   const hooks: Record<string, (...args: unknown[]) => unknown> = {};
@@ -36,6 +36,7 @@ test('a waiting request ends with its client or its daemon, and the inspector ne
   hooks['onActive']?.();
   const client = new AbortController();
   const [left, waiting] = [request(client.signal), request()];
+  await new Promise(setImmediate);
   client.abort();
   await assert.rejects(left, { name: 'AbortError' });
   await Promise.all([hooks['beforeStop']?.(), assert.rejects(waiting, { code: 'REGENT_BACKUP_INCOMPLETE' })]);

@@ -47,3 +47,8 @@ test('a time or zone that could mean two things is invalid', () => {
   const zones = ['IST', 'CET', 'UTC+1', '+01:00', 'Etc/GMT+1', 'Etc/GMT-1', 'Europe/Nowhere', 'local'].map((zone) => `02:30 ${zone}`);
   for (const text of ['02:30', '2:30 UTC', '24:00 UTC', '02:60 UTC', '02.30 UTC', ...zones]) assert.equal(parseTimeOfDay(text), null, text);
 });
+
+test('a zone is valid exactly if the schedule can be computed in it, whichever zones Node knows', () => {
+  for (const zone of ['US/Pacific-New', 'Canada/East-Saskatchewan']) assert.equal(parseTimeOfDay(`02:30 ${zone}`), null, zone);
+  assert.equal(next('02:30 asia/kolkata', '2027-01-10T00:00'), '2027-01-10T21:00');
+});

@@ -9,6 +9,7 @@ const backup = (id: string, day: number, cluster = 'lab', clusterId = 'one'): Ba
   clusterId,
   atMs: day * 86_400_000,
   bytes: 1,
+  isScheduled: true,
 });
 const own = [backup('a3', 9), backup('a2', 5), backup('a1', 1)];
 const otherName = backup('b1', 2, 'other');
@@ -57,4 +58,12 @@ test('a clock that jumps ahead makes backups expire no sooner than a correct one
       assert.equal(kept.length, Math.min(day, 32), `day ${day}, ${aheadDays} days ahead`);
     }
   }
+});
+
+test('manual backups, and those of releases that recorded no kind, neither expire nor count', () => {
+  const { isScheduled: _, ...unknown } = backup('u', 8);
+  const manual = { ...backup('m', 9.5), isScheduled: false };
+  const expired = (latest: Backup) => expiredBackups([manual, unknown, ...own], latest, '3').map(({ id }) => id);
+  assert.deepEqual(expired(backup('new', 10)), ['a1']);
+  assert.deepEqual(expired({ ...backup('new', 10), isScheduled: false }), []);
 });

@@ -49,22 +49,22 @@ function otherValue({ flag, read, fallback, allowed, isPath }: SettingSpec): str
   return value ?? assert.fail(`add a sample for ${flag}`);
 }
 
-function backUp(effective: SettingValues, deployed?: DeployedSettings): Manifest {
-  const files = readHostFiles({ ...settingsOf(effective), keyFile }, assert.fail, deployed);
+async function backUp(effective: SettingValues, deployed?: DeployedSettings): Promise<Manifest> {
+  const files = await readHostFiles({ ...settingsOf(effective), keyFile }, assert.fail, deployed);
   return parseManifest(
     JSON.stringify({ ...files, format: formats.backup, secrets: {}, regentVersion: '', repository: '', archiveSha256: '' }),
     'id',
   );
 }
 
-function localBackup(given: SettingValues, taken: SettingValues = {}): Manifest {
+async function localBackup(given: SettingValues, taken: SettingValues = {}): Promise<Manifest> {
   const effective = valuesOf(settingsOf({ ...taken, ...given }));
   writeSavedSettings(folders, { settings: given, defaults: defaultsOf(effective, given), addresses: {}, imageInputs: {} });
   writeFileSync(join(state, 'rig.json'), JSON.stringify({ storage: given['storage'] }));
   return backUp(effective);
 }
 
-function serversBackup(values: SettingValues, applied: SettingValues = {}): Manifest {
+async function serversBackup(values: SettingValues, applied: SettingValues = {}): Promise<Manifest> {
   rmSync(join(state, 'settings.json'), { force: true });
   return backUp({ ...values, mem: '1024', 'egress-mode': 'routed', storage: '/run/storage', ...applied }, { values, shareCache: '1s' });
 }
@@ -84,7 +84,7 @@ test("a local restore keeps every setting that the operator gave, except the hos
   const lost: string[] = [];
   for (const spec of savedSpecs) {
     const value = otherValue(spec);
-    if ((await restoreLocally(localBackup({ [spec.flag]: value })))[spec.flag] !== value) lost.push(spec.flag);
+    if ((await restoreLocally(await localBackup({ [spec.flag]: value })))[spec.flag] !== value) lost.push(spec.flag);
   }
   assert.deepEqual(lost, ['notebook-dir', 'data']);
   assert.match(warnings, /the setting data is not restored/);
@@ -95,7 +95,7 @@ test('a start and a restore keep every default, even if this release has another
   for (const spec of savedSpecs.filter(({ flag, isPath }) => isPath === undefined && flag !== 'storage')) {
     const { flag } = spec;
     const value = otherValue(spec);
-    if ((await restoreLocally(localBackup({}, { [flag]: value })))[flag] !== value) lost.push(flag);
+    if ((await restoreLocally(await localBackup({}, { [flag]: value })))[flag] !== value) lost.push(flag);
     else if (flag !== 'pool') {
       const existing = {
         saved: flag === 'logins' ? {} : { logins: 'false' },
@@ -111,9 +111,9 @@ test('a start and a restore keep every default, even if this release has another
 
 test('a local restore keeps a value that was sent directly to the API, and that the saved settings therefore lack', async () => {
   const [given, taken] = [{ egress: 'internet' }, { mem: '900' }];
-  const { settings } = localBackup(given, taken);
+  const { settings } = await localBackup(given, taken);
   for (const applied of [{ egress: 'none' }, { mem: '2048' }, { cpus: '2' }, { kernels: 'spread' }, { 'log-level': 'debug' }]) {
-    const manifest = backUp({ ...given, ...taken, image: 'regent-node:abc', ...applied });
+    const manifest = await backUp({ ...given, ...taken, image: 'regent-node:abc', ...applied });
     assert.deepEqual(manifest.settings, { ...settings, ...applied });
     assert.partialDeepStrictEqual(await restoreLocally(manifest), applied);
   }
@@ -128,39 +128,39 @@ test('the stored default of mem gives way on a machine that is too small, but a 
 });
 
 test('the cache does not follow a cluster onto a provided share, or back', async () => {
-  assert.equal((await restoreLocally(localBackup({ 'share-cache': '1s' }), { storage: '/srv' }))['share-cache'], undefined);
-  assert.equal((await restoreLocally(localBackup({ storage: '/srv' })))['share-cache'], undefined);
-  assert.deepEqual(restoreOnServers(serversBackup({}), { storage: '/srv' }).original, { egressMode: 'routed' });
+  assert.equal((await restoreLocally(await localBackup({ 'share-cache': '1s' }), { storage: '/srv' }))['share-cache'], undefined);
+  assert.equal((await restoreLocally(await localBackup({ storage: '/srv' })))['share-cache'], undefined);
+  assert.deepEqual(restoreOnServers(await serversBackup({}), { storage: '/srv' }).original, { egressMode: 'routed' });
 });
 
 test('a storage that 0.6.0 saved and ignored is not restored', async () => {
-  assert.equal((await restoreLocally(ofEarlierRelease(localBackup({ storage: '/srv' }))))['storage'], undefined);
+  assert.equal((await restoreLocally(ofEarlierRelease(await localBackup({ storage: '/srv' }))))['storage'], undefined);
 });
 
 test('a cluster that has stored no defaults since its upgrade from 0.6.0 is restored with the settings of its daemon', async () => {
   for (const spec of savedSpecs.filter(({ flag, isPath }) => isPath === undefined && flag !== 'storage')) {
     const taken = { 'share-cache': '1s', 'egress-mode': 'routed', mem: '900', [spec.flag]: otherValue(spec) };
-    const expected = await restoreLocally(localBackup({}, taken));
+    const expected = await restoreLocally(await localBackup({}, taken));
     writeSavedSettings(folders, { settings: {}, addresses: {}, imageInputs: {} });
-    assert.deepEqual(await restoreLocally(backUp(taken)), expected, spec.flag);
+    assert.deepEqual(await restoreLocally(await backUp(taken)), expected, spec.flag);
   }
 });
 
-test('default servers are restored with their cache and routing, and without a warning', () => {
+test('default servers are restored with their cache and routing, and without a warning', async () => {
   const original = { shareCache: '1s', egressMode: 'routed' };
-  assert.deepEqual([restoreOnServers(serversBackup({}), {}), warnings], [{ original, applied: {} }, '']);
+  assert.deepEqual([restoreOnServers(await serversBackup({}), {}), warnings], [{ original, applied: {} }, '']);
 });
 
-test('servers keep every value of scale and apply, unless its key was edited since the last deploy', () => {
+test('servers keep every value of scale and apply, unless its key was edited since the last deploy', async () => {
   for (const spec of savedSpecs.filter(({ flag }) => liveFlags.includes(flag) && flag !== 'image')) {
     const applied = { [spec.flag]: otherValue(spec) };
     const file = { [spec.flag]: String(spec.fallback ?? 900) };
-    assert.deepEqual(restoreOnServers(serversBackup({}, applied), {}).applied, applied);
-    assert.deepEqual(restoreOnServers(serversBackup(file, applied), file).applied, applied);
-    assert.deepEqual(restoreOnServers(serversBackup({}, applied), file).applied, {});
+    assert.deepEqual(restoreOnServers(await serversBackup({}, applied), {}).applied, applied);
+    assert.deepEqual(restoreOnServers(await serversBackup(file, applied), file).applied, applied);
+    assert.deepEqual(restoreOnServers(await serversBackup({}, applied), file).applied, {});
   }
   const open = { egress: 'internet' };
-  assert.deepEqual(restoreOnServers(serversBackup(open, { egress: 'none' }), open).applied, { egress: 'none' });
+  assert.deepEqual(restoreOnServers(await serversBackup(open, { egress: 'none' }), open).applied, { egress: 'none' });
 });
 
 test('a restored value of apply lasts until its key is edited, or until undeploy', () => {
@@ -169,16 +169,22 @@ test('a restored value of apply lasts until its key is edited, or until undeploy
   assert.deepEqual(stillApplied({ state: 'stopped', deployment }, deployment.values), {});
 });
 
-test('a restore on servers lists the settings that the file lacks, without their passwords', () => {
-  restoreOnServers(serversBackup({ logins: 'true', 'https-port': '8443', 'egress-proxy': 'http://ann:hunter2@proxy:3128' }), {});
-  restoreOnServers(localBackup({ timezone: 'Asia/Tokyo' }), {});
+test('a restore on servers lists the settings that the file lacks, without their passwords', async () => {
+  restoreOnServers(await serversBackup({ logins: 'true', 'https-port': '8443', 'egress-proxy': 'http://ann:hunter2@proxy:3128' }), {});
+  restoreOnServers(await localBackup({ timezone: 'Asia/Tokyo' }), {});
   assert.deepEqual(warnings.match(/(?<=the setting )\S+/g)?.toSorted(), ['egress-proxy', 'https-port', 'logins', 'timezone']);
   assert.doesNotMatch(warnings, /hunter2/);
 });
 
 test("an earlier release's backup keeps its egress, and servers get a warning about the cache that it does not record", async () => {
-  assert.partialDeepStrictEqual(await restoreLocally(ofEarlierRelease(localBackup({}))), { 'egress-mode': 'proxy', 'share-cache': 'off' });
+  assert.partialDeepStrictEqual(await restoreLocally(ofEarlierRelease(await localBackup({}))), {
+    'egress-mode': 'proxy',
+    'share-cache': 'off',
+  });
   const applied = { egress: 'db.example.org:5432' };
-  assert.deepEqual(restoreOnServers(ofEarlierRelease(serversBackup({}, applied)), {}), { original: { egressMode: 'routed' }, applied });
+  assert.deepEqual(restoreOnServers(ofEarlierRelease(await serversBackup({}, applied)), {}), {
+    original: { egressMode: 'routed' },
+    applied,
+  });
   assert.equal(warnings.match(/share-cache is off/g)?.length, 1);
 });
