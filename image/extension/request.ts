@@ -12,3 +12,6 @@ export async function request<T>(path: string, init: RequestInit = {}): Promise<
   if (!response.ok) throw await ServerConnection.ResponseError.create(response);
   return JSON.parse((await response.text()) || 'null') as T;
 }
+
+export const hasStatus = (error: unknown, status: number): boolean =>
+  error instanceof ServerConnection.ResponseError && error.response.status === status;

@@ -1,10 +1,17 @@
 /** Opens the inspector in Chromium, and records console errors and cross-origin requests. */
 import assert from 'node:assert/strict';
-import { chromium, type Browser, type BrowserContextOptions, type Page } from 'playwright-core';
+import { chromium, type Browser, type BrowserContextOptions, type Locator, type Page } from 'playwright-core';
 
 /** Playwright's timeout. It is generous for busy machines, and delays only a failing test. */
 const timeoutMs = 120_000;
 const executablePath = process.env['CHROMIUM'] ?? '/usr/bin/chromium';
+
+/** Clicks twice at the same place, as slowly as a person's double click, which leaves the page time to change in between. */
+export async function clickTwice(target: Locator): Promise<void> {
+  await target.click({ trial: true });
+  const { x, y, width, height } = (await target.boundingBox()) ?? assert.fail('not visible');
+  await target.page().mouse.dblclick(x + width / 2, y + height / 2, { delay: 100 });
+}
 
 /** @param args additional Chromium arguments */
 export function openBrowser(...args: readonly string[]): Promise<Browser> {

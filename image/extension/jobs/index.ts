@@ -3,6 +3,7 @@ import type { JupyterFrontEnd, JupyterFrontEndPlugin } from '@jupyterlab/applica
 import { ICommandPalette, MainAreaWidget } from '@jupyterlab/apputils';
 import { IMainMenu } from '@jupyterlab/mainmenu';
 import { INotebookTracker } from '@jupyterlab/notebook';
+import { hasStatus } from '../request.ts';
 import { JobsPanel } from './panel.ts';
 import { showJobDialog } from './schedule-dialog.ts';
 import './style.css';
@@ -13,7 +14,9 @@ function activate(app: JupyterFrontEnd, notebooks: INotebookTracker, palette: IC
   let tab: MainAreaWidget<JobsPanel> | undefined;
 
   async function open(path: string): Promise<void> {
-    await app.serviceManager.contents.get(path, { content: false });
+    await app.serviceManager.contents.get(path, { content: false }).catch((error: unknown) => {
+      throw hasStatus(error, 404) ? new Error(`"${path}" does not exist. It or its folder may have been renamed or deleted.`) : error;
+    });
     await app.commands.execute('docmanager:open', { path });
   }
 

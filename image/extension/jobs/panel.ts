@@ -1,6 +1,7 @@
 /** Lists the jobs beside the settings and runs of the selected one. */
 import { Dialog, showDialog, showErrorMessage } from '@jupyterlab/apputils';
 import { Widget } from '@lumino/widgets';
+import { ignoreDoubleClicks } from '../double-click.ts';
 import { element } from '../versions/element.ts';
 import { call, messageOf, type Job } from './api.ts';
 import { jobsIcon } from './icon.ts';
@@ -30,6 +31,8 @@ export class JobsPanel extends Widget {
   readonly #panes = element('div', { className: 'regent-job-panes', hidden: true });
   /** For the jobs that 0.5.0 stored, by id. A check starts a process, so each job gets only one. */
   readonly #typeWarnings = new Map<string, readonly string[]>();
+  /** The actions whose requests are under way. Another click on their buttons does nothing. */
+  readonly #pending = new Set<string>();
   #jobs: readonly Job[] = [];
   #selected: Job | null = null;
   #timer: number | undefined;
@@ -50,6 +53,7 @@ export class JobsPanel extends Widget {
     this.node.append(element('header', {}, this.#filter, this.#counts, this.#notice), this.#panes);
     this.#filter.addEventListener('input', () => this.#render());
     this.node.addEventListener('click', ({ target }) => void this.#onClick(target as Element));
+    ignoreDoubleClicks(this.node);
   }
 
   protected override onAfterShow(): void {
@@ -112,9 +116,12 @@ export class JobsPanel extends Widget {
   async #onClick(target: Element): Promise<void> {
     const { action, job: id, run } = target.closest<HTMLElement>('[data-action]')?.dataset ?? {};
     const job = [this.#selected, ...this.#jobs].find((each) => each?.id === id);
-    if (!job) return;
+    const key = `${action} ${id} ${run}`;
+    if (!job || this.#pending.has(key)) return;
+    this.#pending.add(key);
     this.selectedId = job.id;
     await this.#perform(action as Action, job, Number(run)).catch((error: unknown) => showErrorMessage(job.name, messageOf(error)));
+    this.#pending.delete(key);
     this.update();
   }
 

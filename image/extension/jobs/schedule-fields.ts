@@ -64,28 +64,36 @@ export class ScheduleFields {
     this.#update();
   }
 
-  /** The schedule and time zone in the form. An empty zone means the one that the field's placeholder shows. */
+  /**
+   * The schedule and time zone in the form. An empty zone means the one that the field's placeholder shows.
+   * @throws {Error} if the schedule needs a time, and that is incomplete
+   */
   get value(): { schedule: string | null; timezone: string | undefined } {
+    if (this.#lacksTime) throw new Error('Enter the time of day.');
     const { H: time, D: day, W: weekday, C: cron } = this.#inputs;
-    const [H = '?', M = '?'] = time.value === '' ? [] : time.value.split(':').map(Number);
+    const [H = 0, M = 0] = time.value.split(':').map(Number);
     const values: Record<string, string | number> = { M, H, D: day.value, W: weekday.value, C: cron.value };
     const template = this.#template.value;
     const schedule = template === '' ? null : template.replaceAll(/[A-Z]/g, (letter) => String(values[letter]));
     return { schedule, timezone: this.#zone.value.trim() || this.#zone.placeholder || undefined };
   }
 
+  get #lacksTime(): boolean {
+    return this.#template.value.includes('H') && this.#inputs.H.value === '';
+  }
+
   #update(): void {
     const template = this.#template.value;
     for (const [letter, each] of Object.entries(this.#inputs)) each.closest('label')?.toggleAttribute('hidden', !template.includes(letter));
-    if (template !== custom) this.#inputs.C.value = this.value.schedule ?? '';
+    if (template !== custom && !this.#lacksTime) this.#inputs.C.value = this.value.schedule ?? '';
     clearTimeout(this.#timer);
     this.#timer = setTimeout(() => void this.#showPreview(), previewDelayMs);
   }
 
   async #showPreview(): Promise<void> {
     const timer = this.#timer;
-    const given = this.value;
-    const lines = await call('preview', { ...given, schedule: given.schedule ?? undefined }).then(
+    const preview = async () => call('preview', { ...this.value, schedule: this.value.schedule ?? undefined });
+    const lines = await preview().then(
       ({ description, timezone, nextTimesMs }) => {
         this.#zone.placeholder ||= timezone;
         const times = nextTimesMs.map((atMs, k) => hint(`${k === 0 ? 'Next' : 'Then'}: ${formatTime(atMs, { timeZone: timezone })}`));

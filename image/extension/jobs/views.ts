@@ -16,8 +16,9 @@ const spoken = (label: string, { name }: Job, run?: number): string => `${label}
 const button = (label: string, action: Action, job: Job, run?: number): HTMLElement =>
   control(element('button', { ariaLabel: spoken(label, job, run) }, label), action, job, run);
 
+/** Builds the address as src/domain/jobs/health.ts does. */
 function reportLink(job: Job, run?: number): HTMLElement {
-  const href = `${PageConfig.getBaseUrl()}reports/${encodeURIComponent(job.name)}${run === undefined ? '' : `/${run}`}`;
+  const href = `${PageConfig.getBaseUrl()}reports/${encodeURIComponent(job.name)}${run === undefined ? '' : `/${run}-${job.id.slice(-8)}`}`;
   return element('a', { href, target: '_blank', ariaLabel: spoken('Report of', job, run) }, 'Report');
 }
 

@@ -4,6 +4,7 @@ import { PathExt } from '@jupyterlab/coreutils';
 import type { IDocumentManager } from '@jupyterlab/docmanager';
 import type { DocumentRegistry } from '@jupyterlab/docregistry';
 import type { FileBrowserModel } from '@jupyterlab/filebrowser';
+import { hasStatus } from '../request.ts';
 import * as api from './api.ts';
 
 export class Restorer {
@@ -15,11 +16,25 @@ export class Restorer {
     this.#files = files;
   }
 
+  /** Restores a deleted file or folder, and asks first if something else has taken its name. */
+  async undelete(version: api.Version): Promise<void> {
+    try {
+      return await this.restore(version, version.path, false);
+    } catch (error) {
+      if (!hasStatus(error, 409)) throw error;
+    }
+    const [replace, rename] = [Dialog.warnButton({ label: 'Replace' }), Dialog.okButton({ label: 'Restore As…' })];
+    const buttons = [Dialog.cancelButton(), ...(version.type === 'file' ? [replace] : []), rename];
+    const { button } = await showDialog({ title: 'Restore', body: `"${version.path}" already exists.`, buttons });
+    if (button.label === replace.label) await this.restore(version);
+    else if (button.accept) await this.restoreAs(version);
+  }
+
   /** Unsaved edits are saved first, so that they become a version too. */
-  async restore(version: api.Version, to: string = version.path): Promise<void> {
+  async restore(version: api.Version, to: string = version.path, mayReplace: boolean = true): Promise<void> {
     const contexts = to === version.path ? this.#contextsOf(to) : [];
     for (const context of contexts) if (context.model.dirty) await context.save();
-    const { replacedCopy } = await api.restore(version, to);
+    const { replacedCopy } = await api.restore(version, to, mayReplace);
     for (const context of contexts) {
       await context.revert();
       // JupyterLab counts the new content as an edit.
@@ -37,7 +52,7 @@ export class Restorer {
     const extension = version.type === 'file' ? PathExt.extname(version.path) : '';
     const text = `${version.path.slice(0, version.path.length - extension.length)}-restored${extension}`;
     const { value } = await InputDialog.getText({ title: 'Restore As', label: 'New path', text, okLabel: 'Restore' });
-    if (value !== null && value !== '') await this.restore(version, value);
+    if (value !== null && value !== '') await this.restore(version, value, false);
   }
 
   /** A file can be open as a notebook and as text at once. */

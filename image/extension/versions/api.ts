@@ -48,15 +48,22 @@ export const listVersions = (path: string): Promise<{ enabled: boolean; versions
 export const compare = ({ path, id }: Version, against: string): Promise<Comparison> =>
   call('GET', 'versions/diff', { path, id, view: 'sections', ...(against !== '' && { against }) });
 
-/** Restores a version to the path `to`. `replacedCopy` is the path of a copy of the replaced file, if the history could not hold it. */
-export const restore = ({ path, id }: Version, to: string): Promise<{ replacedCopy?: string | null }> =>
-  call('POST', 'versions/restore', { path, id, to });
+/**
+ * Restores a version to the path `to`. `replacedCopy` is the path of a copy of the replaced file, if the history could not hold it.
+ * Rejects with status 409 if the name is in use and may not be replaced.
+ */
+export const restore = ({ path, id }: Version, to: string, mayReplace: boolean): Promise<{ replacedCopy?: string | null }> =>
+  call('POST', 'versions/restore', { path, id, to, ...(!mayReplace && { replace: '0' }) });
 
 export const purgeVersion = ({ path, id }: Version): Promise<unknown> => call('DELETE', 'versions', { path, id });
 export const purgeHistory = (path: string): Promise<unknown> => call('DELETE', 'versions', { path });
 
-/** Asks whether all of these files and folders could be restored after a deletion. Rejects after 3 s, because a user is waiting. */
-export async function isRestorable(paths: readonly string[]): Promise<boolean> {
-  const init = { method: 'POST', body: JSON.stringify({ paths }), signal: AbortSignal.timeout(3000) };
-  return (await request<{ isRestorable: boolean }>('api/regent/versions/restorable', init)).isRestorable;
+export interface Deletion {
+  readonly isRestorable: boolean;
+  /** The jobs that would lose their notebooks. */
+  readonly jobs?: readonly string[];
 }
+
+/** Asks what a deletion of these files and folders would do. Rejects after 3 s, because a user is waiting. */
+export const previewDeletion = (paths: readonly string[]): Promise<Deletion> =>
+  request('api/regent/versions/restorable', { method: 'POST', body: JSON.stringify({ paths }), signal: AbortSignal.timeout(3000) });

@@ -1,7 +1,13 @@
-/** JupyterLab's delete dialog always says "permanently". It is replaced if the server confirms that the history can hold the selection. */
+/** JupyterLab's delete dialog always says "permanently". It is replaced if the history can hold the selection, or a job depends on it. */
 import { Dialog, showDialog, showErrorMessage } from '@jupyterlab/apputils';
 import { DirListing } from '@jupyterlab/filebrowser';
-import { isRestorable } from './api.ts';
+import { previewDeletion } from './api.ts';
+
+function warningFor(jobs: readonly string[]): string {
+  const names = new Intl.ListFormat('en').format(jobs.map((name) => `"${name}"`));
+  if (jobs.length === 0) return '';
+  return jobs.length === 1 ? ` The job ${names} will fail without its notebook.` : ` The jobs ${names} will fail without their notebooks.`;
+}
 
 export function explainDeletions(): void {
   // oxlint-disable-next-line typescript/unbound-method -- it is called with its receiver below
@@ -11,10 +17,13 @@ export function explainDeletions(): void {
     const paths = items.map(({ path }) => path);
     // The drive of another extension has no history.
     const hasHistory = paths.length > 0 && this.model.driveName === '';
-    if (!(hasHistory && (await isRestorable(paths).catch(() => false)))) return deletePermanently.call(this);
-    const question =
-      items.length === 1 ? `Delete "${items[0]?.name}"? You can restore it` : `Delete ${items.length} items? You can restore them`;
-    const body = `${question} from File → Deleted Files for up to 30 days.`;
+    const { isRestorable = false, jobs = [] } = (hasHistory ? await previewDeletion(paths).catch(() => null) : null) ?? {};
+    if (!isRestorable && jobs.length === 0) return deletePermanently.call(this);
+    const [what, them] = items.length === 1 ? [`"${items[0]?.name}"`, 'it'] : [`${items.length} items`, 'them'];
+    const question = isRestorable
+      ? `Delete ${what}? You can restore ${them} from File → Deleted Files for up to 30 days.`
+      : `Permanently delete ${what}?`;
+    const body = question + warningFor(jobs);
     const buttons = [Dialog.cancelButton(), Dialog.warnButton({ label: 'Delete' })];
     if (!(await showDialog({ title: 'Delete', body, buttons, defaultButton: 0 })).button.accept) return;
     const report = (error: Error): void => void showErrorMessage('Delete Failed', error);

@@ -4,6 +4,7 @@ import { PathExt } from '@jupyterlab/coreutils';
 import type { Contents } from '@jupyterlab/services';
 import { historyIcon } from '@jupyterlab/ui-components';
 import { Widget } from '@lumino/widgets';
+import { ignoreDoubleClicks } from '../double-click.ts';
 import { formatTime } from '../time.ts';
 import { purgeHistory, purgeVersion, type Restorer } from './actions.ts';
 import { compare, listVersions, type Version } from './api.ts';
@@ -35,7 +36,7 @@ export class VersionsPanel extends Widget {
     this.title.icon = historyIcon;
     this.#setTitle();
     const onSelected = (action: (version: Version) => Promise<void>) => async () => this.#selected && action(this.#selected);
-    const restore = onSelected((version) => restorer.restore(version));
+    const restore = onSelected((version) => (isFolder ? restorer.undelete(version) : restorer.restore(version)));
     const restoreAs = onSelected((version) => restorer.restoreAs(version));
     this.#versionControls.append(this.#button('Restore', restore, 'regent-versions-restore'), this.#button('Restore As…', restoreAs));
     if (!isFolder) this.#versionControls.append('Compare with', this.#against);
@@ -44,6 +45,7 @@ export class VersionsPanel extends Widget {
     const purgeAll = this.#button('Purge All…', () => purgeHistory(this.path, isFolder), 'regent-versions-purge');
     this.#controls.append(this.#versionControls, this.#purge, purgeAll);
     this.node.append(this.#controls, this.#list, this.#diff);
+    ignoreDoubleClicks(this.node);
     for (const select of [this.#list, this.#against])
       select.addEventListener('change', () => {
         this.#isPicked = true;
@@ -94,6 +96,8 @@ export class VersionsPanel extends Widget {
     const request = ++this.#requests.list;
     const { versions, whyEmpty } = await this.#load();
     if (request !== this.#requests.list) return;
+    // A file that has just been deleted is the one that the user will want to restore.
+    if (this.#isFolder && !this.#versions.some(({ id }) => id === versions[0]?.id)) this.#isPicked = false;
     const picked = this.#isPicked ? this.#selected : undefined;
     const against = this.#against.value;
     this.#versions = versions;

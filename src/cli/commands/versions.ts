@@ -86,7 +86,7 @@ async function restore(leader: Login, request: Request, output: Output): Promise
   const { id, kind, type, atMs, omittedFiles, isDeletedOutside } = await findVersion(leader, request);
   if (request.id === undefined && kind !== 'deleted')
     throw new UsageError(`restoring "${path}" needs the id of a version`, { next: `The newest is ${id}, of ${formatTime(atMs)}.` });
-  const replacedCopy = await restoreVersion(leader, path, id, to);
+  const replacedCopy = await restoreVersion(leader, path, id, to, request.id !== undefined);
   if (replacedCopy !== null) warn(output, `the history cannot hold the content that was replaced, so it is now in "${replacedCopy}"`);
   if (type === 'directory' && isDeletedOutside === true)
     warn(output, 'the folder was removed outside Jupyter, so it has only the files that had versions');

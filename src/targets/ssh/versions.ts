@@ -44,9 +44,12 @@ export async function compareVersion(leader: Login, path: string, id: string, ag
   return String((await call(leader, 'GET', 'versions/diff', { path, id, against }))['diff']);
 }
 
-/** Returns the path of a copy of the replaced file, if the history could not hold it. */
-export async function restoreVersion(leader: Login, path: string, id: string, to: string): Promise<string | null> {
-  const { replacedCopy } = await call(leader, 'POST', 'versions/restore', { path, id, to });
+/**
+ * Returns the path of a copy of the replaced file, if the history could not hold it.
+ * @param mayReplace whether the version may replace a file of its name
+ */
+export async function restoreVersion(leader: Login, path: string, id: string, to: string, mayReplace: boolean): Promise<string | null> {
+  const { replacedCopy } = await call(leader, 'POST', 'versions/restore', { path, id, to, replace: mayReplace ? undefined : '0' });
   return typeof replacedCopy === 'string' ? replacedCopy : null;
 }
 

@@ -42,6 +42,11 @@ function cases(): void {
     await contents('DELETE', name);
     assert.match(await regent([]), /deleted .* it's/);
     await regent(['restore', name]);
+    await save('reused.txt', 'old');
+    await contents('DELETE', 'reused.txt');
+    await save('reused.txt', 'new');
+    await assert.rejects(regent(['restore', 'reused.txt']), /already exists|needs the id/);
+    assert.equal(server.read('reused.txt'), 'new');
     await assert.rejects(regent(['purge', name]), { code: 'REGENT_CANCELLED' });
     await regent(['purge', name], { yes: true });
     assert.deepEqual(JSON.parse(await regent(['list', name], { json: true })), { path: name, enabled: true, versions: [] });

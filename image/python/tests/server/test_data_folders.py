@@ -57,7 +57,7 @@ async def test_files_are_changed_without_versions_or_leftovers(api, save, folder
     assert (await jp_fetch(f"files/{path}/a.csv")).body == (jp_root_dir / "a.csv").read_bytes() == b"3,4"
     assert (await jp_fetch(f"files/{path}/a.csv", method="HEAD")).headers["Content-Length"] == "3"
     assert await api("GET", f"contents/{path}/b.ipynb/checkpoints") == []
-    assert await api("POST", "regent/versions/restorable", {"paths": [f"{path}/a.csv"]}) == {"isRestorable": False}
+    assert await api("POST", "regent/versions/restorable", {"paths": [f"{path}/a.csv"]}) == {"isRestorable": False, "jobs": []}
     await api("DELETE", f"contents/{path}/a.csv")
     assert os.listdir(folder) == names(await api("GET", f"contents/{path}")) == ["b.ipynb"]
     assert (await api("GET", "regent/versions", path=""))["versions"] == []

@@ -1,5 +1,10 @@
 """The routes under api/regent/versions, checked on the disk."""
 
+import pytest
+from tornado.httpclient import HTTPClientError
+
+from regent_jupyter.jobs import files
+
 
 async def test_a_version_is_listed_compared_and_restored_and_the_replaced_content_is_kept(api, save, notebooks):
     for text in ("one\n", "two\n"):
@@ -13,6 +18,25 @@ async def test_a_version_is_listed_compared_and_restored_and_the_replaced_conten
     newest = (await api("GET", "regent/versions", path="a.txt"))["versions"][0]
     await api("POST", "regent/versions/restore", path="a.txt", id=newest["id"], to="b.txt")
     assert (notebooks / "b.txt").read_bytes() == b"two\n"
+
+
+async def test_a_restore_can_refuse_to_replace_a_new_file_of_that_name(api, save, notebooks):
+    await save("a.txt", "old")
+    await api("DELETE", "contents/a.txt")
+    await save("a.txt", "new")
+    [deleted] = (await api("GET", "regent/versions", path=""))["versions"]
+    with pytest.raises(HTTPClientError, match="409"):
+        await api("POST", "regent/versions/restore", path="a.txt", id=deleted["id"], replace="0")
+    await api("POST", "regent/versions/restore", path="a.txt", id=deleted["id"], replace="0", to="b.txt")
+    assert [(notebooks / name).read_text() for name in ("a.txt", "b.txt")] == ["new", "old"]
+
+
+async def test_a_deletion_is_preceded_by_the_names_of_the_jobs_that_would_lose_their_notebook(api, notebooks, monkeypatch):
+    jobs = [{"name": name, "notebook": path} for name, path in (("file", "a.ipynb"), ("below", "b/n.ipynb"), ("other", "bb/n.ipynb"))]
+    monkeypatch.setattr(files, "read_ledger", lambda: {"jobs": jobs})
+    (notebooks / "a.ipynb").touch()
+    (notebooks / "b").mkdir()
+    assert (await api("POST", "regent/versions/restorable", {"paths": ["a.ipynb", "b"]}))["jobs"] == ["file", "below"]
 
 
 async def test_a_deleted_file_is_listed_in_its_folder_and_returns_with_its_bytes(api, notebooks):

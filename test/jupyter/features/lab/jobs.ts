@@ -16,6 +16,7 @@ import { jobs } from '../../../../src/daemon/features/jobs.ts';
 import { Scheduler } from '../../../../src/daemon/jobs/scheduler.ts';
 import { isActive, type Job, type JobDefinition } from '../../../../src/domain/jobs/job.ts';
 import { jobsMachine } from '../../../../src/machines/jobs/jobs.machine.ts';
+import { clickTwice } from '../../../browser/visitor.ts';
 import { until } from '../../../support/deadline.ts';
 import { savePicture } from '../../../support/pictures.ts';
 import { notebookOf } from '../../../support/job-notebooks.ts';
@@ -68,6 +69,48 @@ async function fromRunMenu(page: Page, command: string): Promise<void> {
 export function jobCases(current: () => World): void {
   const save = (path: string, ...sources: string[]) =>
     current().fleet.api('PUT', `contents/${path}`, { type: 'notebook', content: notebookOf(...sources) });
+
+  test('a double click starts one run, and the page explains a missing time, a moved result and a deletion', async (t) => {
+    const { fleet, browser } = current();
+    const { scheduler } = startDaemon(t, fleet);
+    await save('stock.ipynb', 'shop = "all"', 'print(shop)');
+    const mistyped = fleet.api('POST', 'regent/jobs/add', { notebook: 'stock.ipynb', parameters: { shpo: 'north' } });
+    await assert.rejects(mistyped, /400 .*would have no effect/);
+    await fleet.api('POST', 'regent/jobs/add', { notebook: 'stock.ipynb' });
+    const page = await openLab(t, browser, fleet);
+    page.setDefaultTimeout(60_000);
+    await page.locator('.jp-Launcher').waitFor();
+    await fromRunMenu(page, 'regent:jobs');
+    await clickTwice(page.getByRole('button', { name: 'Run Now stock' }));
+    await page.getByRole('table', { name: 'Runs' }).getByText('succeeded').waitFor();
+    assert.equal((await scheduler.ledger()).jobs[0]?.runs.length, 1);
+    const [report] = await Promise.all([page.waitForEvent('popup'), page.getByRole('link', { name: 'Report of run 1' }).click()]);
+    await report.getByRole('heading', { name: 'stock' }).waitFor();
+
+    const dialog = page.locator('.jp-Dialog');
+    await clickTwice(page.getByRole('button', { name: 'Edit… stock' }));
+    await dialog.getByLabel('Repeat').selectOption('Every day');
+    await dialog.getByLabel('Time of day').clear();
+    await dialog.getByRole('status').getByText('Enter the time of day.').waitFor();
+    await dialog.getByRole('button', { name: 'Save', exact: true }).click();
+    await dialog.getByRole('alert').getByText('Enter the time of day.').waitFor();
+    await dialog.getByRole('button', { name: 'Cancel' }).last().click();
+
+    await fleet.api('PATCH', 'contents/job-results/stock', { path: 'job-results/moved' });
+    await page.getByRole('button', { name: 'Result run 1' }).click();
+    await dialog.getByText(/job-results\/stock.* does not exist.*renamed or deleted/).waitFor();
+    await page.keyboard.press('Escape');
+
+    await page.locator('.jp-DirListing-item', { hasText: 'stock.ipynb' }).click();
+    await page.keyboard.press('Delete');
+    await dialog.getByText('The job "stock" will fail without its notebook.').waitFor();
+
+    await fleet.api('POST', 'regent/jobs/remove', { job: 'stock' });
+    await fleet.api('POST', 'regent/jobs/add', { notebook: 'stock.ipynb' });
+    await report.reload();
+    await report.getByText('This link belongs to an earlier job').waitFor();
+    await fleet.api('POST', 'regent/jobs/remove', { job: 'stock' });
+  });
 
   test('a notebook is scheduled in the page, runs while that is closed, and its result opens later', slow, async (t) => {
     const { fleet, browser } = current();

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { existsSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { openBrowser } from '../../../browser/visitor.ts';
+import { clickTwice, openBrowser } from '../../../browser/visitor.ts';
 import { until } from '../../../support/deadline.ts';
 import { savePicture } from '../../../support/pictures.ts';
 import { skipUnless } from '../../../support/prerequisites.ts';
@@ -109,6 +109,29 @@ export function pageCases(current: () => Server): void {
     await press('Restore');
     await panel.getByText('No deleted files.').waitFor();
     assert.equal(server.read('data/sales.csv'), 'amount,paid\n');
+
+    // A double click restores one file, and a new file of the same name is replaced only after a question.
+    for (const name of ['taken.txt', 'other.txt', 'newest.txt']) {
+      await save(name, 'old');
+      await contents('DELETE', name);
+    }
+    await save('taken.txt', 'new');
+    await file('sales.ipynb').click({ button: 'right' });
+    await choose('Deleted Files');
+    await list.getByRole('option', { name: 'newest.txt', selected: true }).waitFor();
+    const restore = panel.getByRole('button', { name: 'Restore', exact: true });
+    await clickTwice(restore);
+    await file('newest.txt').waitFor();
+    await list.getByRole('option', { name: 'taken.txt' }).click();
+    await clickTwice(restore);
+    await page.locator('.jp-Dialog').getByText('"taken.txt" already exists.').waitFor();
+    assert.deepEqual([server.read('taken.txt'), await list.getByRole('option', { name: 'other.txt' }).count()], ['new', 1]);
+    await page.getByRole('button', { name: 'Replace' }).click();
+    await until('the file is replaced', () => server.read('taken.txt') === 'old', 60_000, 50);
+    await file('newest.txt').click({ button: 'right' });
+    await page.locator('.lm-Menu [data-command="filebrowser:delete"]').click();
+    await accept();
+    await list.getByRole('option', { name: 'newest.txt', selected: true }).waitFor();
 
     await file('sales.ipynb').click({ button: 'right' });
     await choose('Earlier Versions');

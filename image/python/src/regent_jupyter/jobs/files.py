@@ -128,6 +128,13 @@ def read_ledger() -> Json:
     return {"format": FORMAT, "head": head, "isRestored": is_restored, "renames": renames, "jobs": list(filter(None, jobs.values()))}
 
 
+def jobs_that_run(paths: list[str]) -> list[str]:
+    """Names the jobs whose notebook is at or below one of these paths. Without a readable ledger, it names none."""
+    with suppress(OSError, ValueError, LookupError):
+        return [job["name"] for job in read_ledger()["jobs"] if any(f"{job['notebook']}/".startswith(f"{path}/") for path in paths)]
+    return []
+
+
 def append_commit(number: int, commit: Json, clears_restore: bool) -> None:
     """Raises OSError unless this is the next commit."""
     if number > 1:

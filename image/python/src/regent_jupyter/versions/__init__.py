@@ -10,5 +10,5 @@ Earlier versions of the files that Jupyter saves and deletes. Only the Jupyter t
 
 A backup reads these in alphabetical order, so it finds a version that moves from `copies` or `incoming` to `objects` meanwhile.
 
-May import: container, contents, regent, regent_checkpoint.room.
+May import: container, contents, jobs.files, regent, regent_checkpoint.room.
 """

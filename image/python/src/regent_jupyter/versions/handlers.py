@@ -6,10 +6,12 @@ The routes under api/regent for the JupyterLab plugin and `regent versions`. Eac
     GET     versions/diff?id[&against]     compares a version with another, or with the file; with `view=sections`, `sections` has
                                            the differences side by side, if possible, instead of `diff`
     POST    versions/restore?id[&to]       restores a version, by default in place; `replacedCopy` names a copy of the replaced
-                                           file, if the history could not hold it
-    POST    versions/restorable            takes `paths` in its body instead, and answers whether their deletion could be undone
+                                           file, if the history could not hold it; with `replace=0`, a name in use gives 409
+    POST    versions/restorable            takes `paths` in its body instead, and answers whether their deletion could be undone, and
+                                           which `jobs` would lose their notebooks
 """
 
+import asyncio
 import os
 import stat
 from typing import Any, cast, override
@@ -22,6 +24,7 @@ from tornado.web import HTTPError, authenticated
 
 from regent_jupyter.container import data
 from regent_jupyter.container.settings import versions_bytes
+from regent_jupyter.jobs.files import jobs_that_run
 
 from . import legacy
 from .checkpoints import modified_at
@@ -121,6 +124,8 @@ class RestoreHandler(_Handler):
     async def post(self) -> None:
         path, other = self.file_path(), self.optional("to")
         target = path if other is None else self.manager.history_path(other)
+        if self.optional("replace") == "0" and await self.manager.file_exists(target):
+            raise HTTPError(409, f'"{target}" already exists. Restore under another name.')
         copy = await self.manager.restore_with_pair(path, self.required("id"), target)
         self.finish({"path": target, "replacedCopy": copy})
 
@@ -134,11 +139,12 @@ class RestorableHandler(_Handler):
         if not (isinstance(paths, list) and all(isinstance(path, str) for path in paths)):
             raise HTTPError(400, 'The body needs "paths", a list of strings')
         if any(data.locate(self.manager.root_dir, path, follows_last=False) for path in paths):
-            self.finish({"isRestorable": False})
+            self.finish({"isRestorable": False, "jobs": []})
             return
         with http_errors("measure the selection"):
             paths = [self.manager.history_path(path) for path in paths]
-            self.finish({"isRestorable": await self.manager.in_history_thread(self.manager.history.deleted.can_keep, paths)})
+            is_restorable = await self.manager.in_history_thread(self.manager.history.deleted.can_keep, paths)
+        self.finish({"isRestorable": is_restorable, "jobs": await asyncio.to_thread(jobs_that_run, paths)})
 
 
 def _current_content(file: str) -> bytes | None:
