@@ -14,8 +14,14 @@ import { createOutput } from '../../../src/util/output.ts';
 import savedBy070 from '../../fixtures/cluster-0.7.0/settings.json' with { type: 'json' };
 import { newFolder } from './fixtures.ts';
 
-// The backup has these two among its settings.
-const { nodes: _nodes, 'egress-mode': _egressMode, ...defaultsOf070 } = savedBy070.defaults;
+// The backup has the first two among its settings. The next setting is retired, and so is the stored default of the last.
+const {
+  nodes: _nodes,
+  'egress-mode': _egressMode,
+  'etcd-fsync': _fsync,
+  checkpoints: _checkpoints,
+  ...defaultsOf070
+} = savedBy070.defaults;
 
 const releases = [
   { version: '0.6.0', id: 'ba6b7e0bdfe4', cluster: 'r060', defaults: { 'share-cache': 'off' } },

@@ -106,7 +106,8 @@ test('a start and a restore keep every default, even if this release has another
       assert.deepEqual(mergeSettings([], { unset: flag }, existing).settings[spec.key], spec.fallback, flag);
     }
   }
-  assert.deepEqual(lost, ['image', 'data', 'listen', 'mesos', 'mesos-principal', 'containerizer', 'stall-ms', 'inspect']);
+  // The stored default of checkpoints is dropped, so that every cluster saves its variables.
+  assert.deepEqual(lost, ['image', 'data', 'listen', 'mesos', 'mesos-principal', 'containerizer', 'stall-ms', 'checkpoints', 'inspect']);
 });
 
 test('a local restore keeps a value that was sent directly to the API, and that the saved settings therefore lack', async () => {
