@@ -12,10 +12,11 @@ from . import settings
 from .loading import Loader
 from .namespace import assign
 from .origins import UsersCode, refusing_users_modules
-from .records import EVERYTHING, EXCLUDED, HOOK, UNSAVED, Head, describe, outdated
+from .records import EVERYTHING, EXCLUDED, HOOK, LOW_MEMORY, UNSAVED, Head, describe, outdated
 from .store import Store
 
 OUTDATED = "possibly changed after the last save"
+WAITING = "it was still waiting for %recover"
 
 
 class Restore:
@@ -55,6 +56,19 @@ class Restore:
             self._load([*head.modules, *(name for name in snapshot.entries if name in wanted)])
         self._loader.refuses_code = False
         self.lost |= head.unsaved
+        self._carry_over_waiting()
+
+    def _carry_over_waiting(self) -> None:
+        """Keeps what an earlier restore had no memory for, unless the notebook has used that name since."""
+        earlier, entries = self._store.read_snapshot("withheld"), self._loader.snapshot.entries
+        taken = {*self.head.objects, *self.head.constants, *self.head.modules, *self._saved()}
+        for name in [name for name, reason in earlier.omitted.items() if reason in (LOW_MEMORY, WAITING) and name not in taken]:
+            needed = earlier.with_dependencies([name])
+            if name in earlier.entries and taken.isdisjoint(needed):
+                entries |= {each: earlier.entries[each] for each in needed}
+                self.lost[name] = WAITING
+            else:
+                self.lost[name] = f"{WAITING}, and shared objects with another variable"
 
     def waits_despite(self, names: set[str]) -> bool:
         """Whether the user's code can stay unloaded during an editor's request that mentions these names."""
@@ -76,14 +90,18 @@ class Restore:
     def _load(self, names: list[str]) -> None:
         head = self.head
         objects = [name for name in names if name not in head.modules and name not in head.constants]
-        settings.apply(head.settings)
-        self._assign([name for name in names if name in head.modules], lambda name: import_module(head.modules[name]))
+        settings.apply(head.settings, self._crash_guard)
+        self._assign([name for name in names if name in head.modules], self._import)
         self._assign(head.constants, head.constants.get)
         self._assign(objects, self._loader.load)
         # Unpickling can run code that needs later variables, changes constants or draws random numbers.
         self._assign([name for name in objects if name in self.lost], self._loader.load)
         self._assign(head.constants, head.constants.get)
-        self.lost |= settings.apply(head.settings)
+        self.lost |= settings.apply(head.settings, self._crash_guard)
+
+    def _import(self, name: str) -> types.ModuleType:
+        with self._crash_guard(name):
+            return import_module(self.head.modules[name])
 
     def load_format_1(self) -> None:
         with self._store.head_path.open("rb") as file:
@@ -112,7 +130,8 @@ class Restore:
     def _keep_withheld(self) -> None:
         self._loader.retain(self.withheld)
         with suppress(OSError):
-            self._store.write_snapshot(self._loader.snapshot, "withheld")
+            reasons = {name: self.lost[name] for name in self.withheld}
+            self._store.write_snapshot(replace(self._loader.snapshot, omitted=reasons), "withheld")
 
     def _assign(self, names: Iterable[str], load: Callable[[str], object]) -> None:
         for name in names:

@@ -48,6 +48,7 @@ class Session:
         self._restored: set[str] = set()
         self._imported_again: list[str] = []
         self._refusal = ""
+        self._is_unread = False
         self._head_failure: dict[str, str] = {}
         self._ids: dict[str, int] = {}
         self._attributes: set[str] = set()
@@ -71,7 +72,7 @@ class Session:
             self._start()
         except Exception as error:
             self._refusal = f"cannot read the checkpoint ({describe(error)}); no variable is restored or saved until the kernel restarts"
-            self._restore, self._is_restoring, self._is_report_due = None, False, True
+            self._restore, self._is_restoring, self._is_report_due, self._is_unread = None, False, True, True
         self._status.update()
 
     def _start(self) -> None:
@@ -208,6 +209,11 @@ class Session:
         with self._lock:
             self.after_silent_request(has_succeeded)
             self._checkpoint(is_cell=True)
+            if self._is_unread and is_users:
+                # The checkpoint is now outdated. Without its head, a restore leaves its values to %recover.
+                with suppress(OSError):
+                    self._store.head_path.unlink(missing_ok=True)
+                    self._is_unread = False
             if self._is_saving and is_users:
                 self._warn(self._scheduler.warnings() | self._head_failure)
 

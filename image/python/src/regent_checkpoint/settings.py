@@ -10,7 +10,7 @@ import time
 import types
 import warnings
 from collections.abc import Callable, Iterable
-from contextlib import suppress
+from contextlib import AbstractContextManager, suppress
 from importlib import import_module
 from pathlib import Path
 from typing import Any
@@ -190,12 +190,13 @@ def other_python(settings: dict[str, bytes]) -> str | None:
     return None if version in (None, f"3{sys.version_info.minor}") else f"cpython-{version}"
 
 
-def apply(settings: dict[str, bytes]) -> dict[str, str]:
-    """Returns the reason for each setting that was not restored."""
+def apply(settings: dict[str, bytes], guard: Callable[[str], AbstractContextManager[None]]) -> dict[str, str]:
+    """Returns the reason for each setting that was not restored. `guard` encloses each one, because its imports can run any code."""
     failures = {}
     for name, data in settings.items():
         try:
-            _apply(name, pickle.loads(data))
+            with guard(name):
+                _apply(name, pickle.loads(data))
         except UsersCode:
             pass
         except Exception as error:

@@ -89,3 +89,42 @@ def test_a_move_saves_restored_variables_again_if_their_copy_was_dropped_before_
     monkeypatch.setattr(room, "usable_bytes", lambda *_: -1)
     assert (room.make_room(node.folder), kernel.save_for_move()) == (True, {})
     assert (listed(kernel.fail_over()), kernel.value("len(data)")) == (set(), 1 << 20)
+
+
+def test_what_waits_for_recover_outlasts_a_further_restore(node):
+    kernel = node.kernel("import os; large = bytearray(os.urandom(9 << 20)); small = [1]")
+    kernel.wait_for_background_save()
+    node.prelude = "import regent_checkpoint.memory as memory; memory.available_bytes = lambda: 135 << 20"
+    assert reasons(kernel.restart_after_crash()) == {"large": LOW_MEMORY}
+    node.prelude = ""
+    for _ in range(2):
+        kernel.run("small.append(2)")
+        kernel.wait_for_background_save()
+        assert listed(kernel.fail_over()) == {"large"}
+    kernel.run("%recover")
+    assert kernel.value("len(large), small") == (9 << 20, [1, 2, 2])
+
+
+def test_an_import_that_kills_the_kernel_is_skipped_by_its_successor(node):
+    module = node.home / "helper.py"
+    module.write_text("")
+    kernel = node.kernel("import helper; data = [1]")
+    kernel.wait_for_background_save()
+    module.write_text("import os; os._exit(1)")
+    kernel.kill()
+    kernel.start(REGENT_RESTORE="1")
+    kernel.client.execute("pass")
+    kernel.wait_for_exit()
+    assert (listed(kernel.restart_after_crash()), kernel.value("data")) == ({"helper"}, [1])
+
+
+def test_a_checkpoint_that_a_kernel_could_not_read_is_outdated_by_its_cells(node):
+    kernel = node.kernel("x = ['old']")
+    kernel.wait_for_background_save()
+    node.prelude = "import regent_checkpoint.store as store; store.Store.read_header = lambda _: open('/missing/head')"
+    kernel.restart_after_crash()
+    kernel.run("x = ['new']")
+    node.prelude = ""
+    assert "x" in listed(kernel.restart_after_crash())
+    kernel.run("%recover x")
+    assert kernel.value("x") == ["old"]

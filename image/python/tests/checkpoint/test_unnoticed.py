@@ -124,3 +124,25 @@ def test_a_python_that_cannot_save_says_so_only_in_the_status(node):
     node.prelude = "import regent_checkpoint.startup as startup; startup.OLDEST_PYTHON = (3, 99)"
     kernel = node.kernel("data = [1]")
     assert (kernel.output, "3.99" in kernel.wait_for_status("failed")["*"]) == ("", True)
+
+
+def test_the_key_in_a_secret_of_json_is_not_written(node):
+    node.environment = {"REGENT_SECRET_NAMES": "ACCOUNT", "ACCOUNT": '{"project": "analytics", "private_key": "first\\nl0ng-key"}'}
+    kernel = node.kernel("import json, os; account = json.loads(os.environ['ACCOUNT']); projects = [account['project']]")
+    kernel.wait_for_background_save()
+    assert b"l0ng-key" not in stored_bytes(node)
+    assert (reasons(kernel.fail_over()), kernel.value("projects")) == ({"account": secrets.REASON}, ["analytics"])
+
+
+def test_a_replaced_stdout_still_prints(node):
+    tee = """
+import sys
+class Tee:
+    def __init__(self, inner): self.inner = inner
+    def write(self, text): return self.inner.write(text)
+    def __getattr__(self, name): return getattr(self.inner, name)
+sys.stdout = Tee(sys.stdout)
+"""
+    kernel = node.kernel(tee)
+    assert kernel.run("print(1)") == "1\n"
+    assert kernel.run("print(2); sys.stdout = sys.stdout.inner") == "2\n"

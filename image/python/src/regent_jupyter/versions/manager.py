@@ -296,7 +296,7 @@ class VersionedContentsManager(AtomicContentsManager):
                 if time.monotonic() < deadline:
                     await asyncio.sleep(ROOM_RETRY_S)
                     continue
-                has_room = await asyncio.to_thread(lambda: room.make_room(regent.FOLDER, size() or 0))
+                has_room = await asyncio.to_thread(lambda: _drop_checkpoints(target, size() or 0))
                 while attempts and not has_room:
                     has_room = await self._make_room(target, size, attempts.pop(0))
                 if not has_room:
@@ -309,6 +309,14 @@ class VersionedContentsManager(AtomicContentsManager):
         except OSError as error:
             self.log.warning("Cannot free earlier versions: %s", error)
             return False
+
+
+def _drop_checkpoints(target: str, size: int) -> bool:
+    """Returns whether that has freed space on the target's disk."""
+    with suppress(OSError):
+        if os.stat(os.path.dirname(os.path.realpath(target))).st_dev == regent.FOLDER.stat().st_dev:
+            return room.make_room(regent.FOLDER, size)
+    return False
 
 
 def _serialized(notebook: Any, invalid: dict[str, Any] | None) -> bytes:

@@ -47,7 +47,16 @@ def startup_extensions() -> list[str]:
 def _add_secret(value: str) -> str:
     global _secrets
     _secrets |= {value.strip()} - {""}
+    with suppress(ValueError, RecursionError):
+        json.loads(value, object_hook=_add_secret_fields)
     return value
+
+
+def _add_secret_fields(fields: dict[str, Any]) -> None:
+    """A notebook parses a secret such as a service account's key, and then holds its fields instead of its text."""
+    for name, value in fields.items():
+        if isinstance(value, str) and name.lower().endswith(("key", "secret", "password", "token")):
+            _add_secret(value)
 
 
 def _watch_getpass() -> None:
