@@ -52,7 +52,7 @@ export function etcdctlOptions(servers: EtcdServers): readonly string[] {
 }
 
 /** Records that the data is synced from now on. */
-function adoptUnsyncedCopy(stateDir: string): void {
+export function adoptUnsyncedCopy(stateDir: string): void {
   const { copy, unsyncedCopy } = pathsIn(stateDir);
   if (!existsSync(unsyncedCopy)) return;
   renameSync(unsyncedCopy, copy);
@@ -60,8 +60,6 @@ function adoptUnsyncedCopy(stateDir: string): void {
 }
 
 export async function snapshotInfraEtcd(stateDir: string, servers: EtcdServers, etcdctl: string): Promise<void> {
-  // An upgrade of a running cluster does not pass through `repairInfraEtcd`.
-  adoptUnsyncedCopy(stateDir);
   // etcdctl syncs the new snapshot to disk before it replaces the previous one.
   await command(etcdctl, [...etcdctlOptions(servers), 'snapshot', 'save', pathsIn(stateDir).copy]);
 }

@@ -5,6 +5,7 @@ import { isEmbeddedCalico } from '../../../provision/calico.ts';
 import { tryCommand } from '../../../util/process.ts';
 import { agentFolders } from '../agents/agent-mounts.ts';
 import { localInfraEtcd } from '../control-plane/control-plane.ts';
+import { adoptUnsyncedCopy } from '../control-plane/infra-etcd-snapshot.ts';
 import { servicesFolder, type LocalCluster } from '../description.ts';
 import { isDaemon, serviceNames, servicePid } from '../host/services.ts';
 import type { LocalSettings } from '../settings/settings.ts';
@@ -41,4 +42,5 @@ export async function switchInfraEtcd(cluster: LocalCluster, settings: LocalSett
     (await tryCommand('cmp', ['--silent', `${proc}/exe`, settings.etcdProgram])).exitCode === 0 &&
     readFileSync(`${proc}/cmdline`, 'utf8').split('\0').slice(1, -1).join('\0') === args.join('\0');
   if (!isSame) await restartService(cluster, 'infra-etcd');
+  adoptUnsyncedCopy(cluster.stateDir);
 }
