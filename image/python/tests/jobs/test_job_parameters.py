@@ -167,6 +167,7 @@ def test_a_parameter_that_cannot_take_effect_is_refused(tmp_path, cells, why, is
         "def show(region=region): print(region)",
         "def main():\n    global region\n    region = region.upper()\nmain()",
         "[region for region in region.split()]",
+        "with suppress(KeyError): region = os.environ['REGION']\nprint(region)",
         "df.query('name == @region')",
         "!echo {region}",
         "%%sql\nselect * from sales where name = :region",

@@ -489,6 +489,14 @@ task = asyncio.create_task(asyncio.Event().wait())
 subprocess.Popen(["tail", "-f", "/dev/null"])"""
 
 
+@pytest.mark.parametrize(("work", "status"), [("", "succeeded"), ("lambda: {}['a']", "failed")])
+def test_a_packages_thread_fails_a_run_only_in_the_notebooks_code(run, root, work, status):
+    (root / "a/site-packages").mkdir()
+    package = "import threading\ndef call(work=lambda: 1 / 0): thread = threading.Thread(target=work); thread.start(); thread.join()"
+    (root / "a/site-packages/telemetry.py").write_text(package)
+    assert run(f"import sys; sys.path.append('site-packages'); import telemetry; telemetry.call({work})")["status"] == status
+
+
 def test_handled_errors_and_the_idle_workers_of_packages_fail_nothing(run, root, short_wait):
     (root / "a/logs.py").write_text("import logging\ntry: 1 / 0\nexcept Exception: logging.exception('retrying')")
     (root / "a/site-packages").mkdir()

@@ -22,7 +22,7 @@ from concurrent.futures import Executor, Future
 from contextlib import redirect_stdout, suppress
 from contextvars import ContextVar
 from functools import wraps
-from traceback import format_exception_only
+from traceback import format_exception_only, walk_tb
 from types import FrameType
 from typing import Any, NamedTuple
 
@@ -120,7 +120,11 @@ def _watch_threads() -> None:
 
     def note_failure(failure: Any) -> None:
         if failure.exc_type is not SystemExit:
-            _failures.setdefault(("thread", _request()), Problem("thread", _describe(failure.exc_value), _request(), True))
+            # A package's thread, such as one for telemetry, counts only if the error has passed through the notebook's code.
+            frames = [frame for frame, _ in walk_tb(failure.exc_traceback)]
+            has_own_code = any("-packages/" not in file for file in _files_in(frames[-1] if frames else None))
+            is_own = has_own_code or getattr(failure.thread, "regent_origin", ("", True))[1]
+            _failures.setdefault(("thread", _request(), is_own), Problem("thread", _describe(failure.exc_value), _request(), is_own))
 
     for worker_class in (threading.Thread, multiprocessing.process.BaseProcess):
         worker_class.start = _noting(worker_class.start, note_start)

@@ -133,7 +133,8 @@ class Variable:
             case ast.If(head) | ast.For(iter=head) | ast.While(head):
                 heads, branches = [head], [node.body, node.orelse]
             case ast.With(items):
-                heads, branches = items, [node.body]
+                may_end_early = any("suppress" in _identifiers(item) for item in items)
+                heads, branches = items, [node.body, []] if may_end_early else [node.body]
             case ast.Try():
                 heads, branches = [], [node.body + node.orelse + node.finalbody, *(each.body for each in node.handlers)]
             case ast.FunctionDef() | ast.AsyncFunctionDef():
