@@ -44,8 +44,8 @@ export interface Server {
   readonly call: Call;
   /** Receives the progress of the deployer's build. */
   onProgress?: (line: string) => void;
-  /** Deletes the installation and the configuration. */
-  uninstall(options: { readonly withData: boolean }): Promise<void>;
+  /** Deletes the installation and the configuration. `withLogs` includes the logs of etcd's members, which a final snapshot replaces. */
+  uninstall(options: { readonly withData: boolean; readonly withLogs?: boolean }): Promise<void>;
   close(): void;
 }
 

@@ -7,6 +7,7 @@ import { createInterface } from 'node:readline';
 import { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { RegentError } from '../../domain/errors.ts';
+import { memberDataName } from '../../domain/mesos/task-info.ts';
 import { atLowPriority } from '../../provision/low-priority.ts';
 import { exitOf } from '../../util/process.ts';
 import { fromBase64, parseFacts, type Facts } from './facts.ts';
@@ -126,9 +127,10 @@ export class SshServer implements Server {
     return this.#deployer(operation, ...input);
   };
 
-  async uninstall({ withData }: { readonly withData: boolean }): Promise<void> {
-    const { config, run, install, data } = this.#paths;
-    await this.#ssh.run(script('uninstall', config, run, install, ...(withData ? [data] : [])), slowStep);
+  async uninstall({ withData, withLogs = false }: Parameters<Server['uninstall']>[0]): Promise<void> {
+    const { config, run, install, data, storage } = this.#paths;
+    const deleted = withData ? [data] : withLogs ? [join(storage, '..', memberDataName)] : [];
+    await this.#ssh.run(script('uninstall', config, run, install, ...deleted), slowStep);
   }
 
   close(): void {

@@ -10,8 +10,8 @@ export interface Removal {
   readonly parts: readonly Part[];
   readonly program: readonly Artifact[];
   readonly withData: boolean;
-  /** Takes the final etcd snapshot. A rejection leaves the cluster running. */
-  readonly saveKeys: (servers: readonly Server[]) => Promise<void>;
+  /** Takes the final etcd snapshot, and resolves to whether there is one. A rejection leaves the cluster running. */
+  readonly saveKeys: (servers: readonly Server[]) => Promise<boolean>;
   /** Removes the framework and its containers from Mesos. */
   readonly tearDown: (servers: readonly Server[]) => Promise<void>;
   readonly phase: (title: string, work: () => Promise<unknown>) => Promise<unknown>;
@@ -31,8 +31,9 @@ export async function undeployFleet(fleet: Fleet, { parts, program, withData, sa
     await server.call('open', own, {});
   });
 
+  let withLogs = false;
   if (record !== null && installed.length > 0) {
-    if (!withData) await phase('final etcd snapshot', () => saveKeys(servers));
+    if (!withData) await phase('final etcd snapshot', async () => (withLogs = await saveKeys(servers)));
     const members = installed.filter(({ facts }) => record.deployment.hosts.some(({ index }) => index === facts.record?.self));
     const secretsOf = (self: number): Secrets => (controlHosts(record.deployment).some(({ index }) => index === self) ? fleet.secrets : {});
     await inParallel(members, ({ server, own }) =>
@@ -45,5 +46,5 @@ export async function undeployFleet(fleet: Fleet, { parts, program, withData, sa
       for (const { name } of parts.toReversed()) await inParallel(servers, (server) => server.call('remove', name));
     });
   }
-  await phase(withData ? 'programs and data' : 'programs', () => inParallel(all, ({ server }) => server.uninstall({ withData })));
+  await phase(withData ? 'programs and data' : 'programs', () => inParallel(all, ({ server }) => server.uninstall({ withData, withLogs })));
 }

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { after, before, test, type TestContext } from 'node:test';
 import { packBuild } from './calico-release.ts';
 import { checkKillLeader, checkSwitchover } from './failover-checks.ts';
-import { checkPowerCut, checkUndeploy, readConfiguration } from './lifecycle-checks.ts';
+import { checkPowerCut, checkTotalPowerCut, checkUndeploy, readConfiguration } from './lifecycle-checks.ts';
 import { checkOtherAddressesAreClosed, checkSysctlReload } from './network-checks.ts';
 import { runSuggestions } from '../../support/suggestions.ts';
 import { slow } from '../../support/tags.ts';
@@ -150,6 +150,8 @@ deployedTest('chaos kill-leader needs a confirmation, and then loses no save', a
 deployedTest('a power cut of the host with every leading role loses no save, and the host rejoins when it boots', (t) =>
   checkPowerCut(cluster, client, user, t),
 );
+
+deployedTest('a power cut of all hosts loses no etcd key', () => checkTotalPowerCut(cluster));
 
 test('Jupyter leaves a host with a full disk, and the host can be drained', slow, (t) => cluster.withJournals(checkFullDisk(cluster, t)));
 

@@ -45,11 +45,23 @@ export async function checkPowerCut(cluster: DeployedCluster, client: JupyterCli
   await cluster.verify();
 }
 
+/** Cuts the power of all hosts just after a write to etcd. Their disks lose everything that was not synced. */
+export async function checkTotalPowerCut(cluster: DeployedCluster): Promise<void> {
+  const { site, name } = cluster;
+  await cluster.run('ssh', `${name}-1`, '--', 'for k in $(seq 20); do etcdctl put power-cut/$k kept || exit; done');
+  await site.cut(...site.servers);
+  await Promise.all(site.servers.map(({ host }) => host.boot()));
+  await cluster.redundant();
+  const values = await cluster.run('ssh', `${name}-1`, '--', 'etcdctl get --prefix power-cut/ --print-value-only');
+  assert.equal(values.match(/kept/g)?.length, 20);
+}
+
 /** Undeploys, and checks that only the data stays. @param bare the hosts' configuration before the first `deploy` */
 export async function checkUndeploy(cluster: DeployedCluster, client: JupyterClient, bare: readonly string[]): Promise<void> {
   await client.save('undeployed.txt', 'kept by undeploy');
   await cluster.run('undeploy', '--yes');
   assert.deepEqual(await readConfiguration(cluster.site), bare);
+  assert.deepEqual(await cluster.site.onAll(`ls ${hostPaths(cluster.name).data}/mounts | grep etcd-members || true`), ['', '', '']);
   const copies = await cluster.site.onAll(`find ${hostPaths(cluster.name).data} -name undeployed.txt -exec cat {} +`);
   assert.deepEqual(copies, Array(3).fill('kept by undeploy'));
 }

@@ -38,3 +38,20 @@ test("containers get the site's file system, and never the local folder below it
   await namespace.sh(`bash ${script} unmount ${storage}`);
   await assert.rejects(save, /Read-only file system/);
 });
+
+test("the folder for etcd's data is writable and on the host's disk, also in a storage folder that release 0.8.0 has mounted", async (t) => {
+  const folder = mkdtempSync('/var/tmp/regent-members-');
+  const namespace = await Namespace.create();
+  t.after(async () => {
+    await namespace.destroy();
+    rmSync(folder, { recursive: true });
+  });
+  await namespace.sh(`mkdir -p ${folder}/upgraded/storage; mount -t tmpfs -o ro regent ${folder}/upgraded/storage`);
+  for (const [kind, action] of Object.entries({ fresh: 'prepare', upgraded: 'members' })) {
+    const storage = join(folder, kind, 'storage');
+    await namespace.sh(`set -e; for time in 1 2; do bash ${script} ${action} ${storage}; done; echo kept >${storage}/etcd-members/log`);
+    assert.match(await namespace.sh(`findmnt --noheadings ${storage}/etcd-members`), /^[^\n]*rw,nosuid,nodev,noexec[^\n]*\n$/);
+    await assert.rejects(namespace.sh(`touch ${storage}/beside`), /Read-only file system/);
+    assert.equal(await namespace.sh(`umount --lazy ${storage}; cat ${folder}/${kind}/etcd-members/log`), 'kept\n');
+  }
+});

@@ -2,6 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { MachineError } from '../../../domain/errors.ts';
+import { memberDataName } from '../../../domain/mesos/task-info.ts';
 import { volume } from '../../../provision/bricks.ts';
 import { chownShare } from '../../../provision/owned-folder.ts';
 import { mountOptions, nameCachingMountOptions } from '../../../provision/storage.ts';
@@ -79,7 +80,12 @@ export const share: Part = {
     return { files: [{ path: servers, content: `SERVERS="${addresses.join(' ')}"\n` }], units: [{ name: unitName(name, 'share'), text }] };
   },
 
-  prepare: dropLegacyOption,
+  async prepare(context) {
+    await dropLegacyOption(context);
+    // An upgrade leaves the unit running, and that of release 0.8.0 has not mounted this folder.
+    const [program = '', ...args] = script(context.paths, 'mount-share', 'members', context.paths.storage);
+    if (isMounted(context.paths.storage) && !isMounted(join(context.paths.storage, memberDataName))) await context.run(program, args);
+  },
 
   async configure(context) {
     const problem = mountProblem(context);

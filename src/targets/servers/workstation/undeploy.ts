@@ -58,11 +58,12 @@ export function removeDeployment(file: ClusterFile, { purge, force, approve }: R
       saveKeys: async (servers) => {
         snapshot = await finalSnapshot(fleet, servers).catch((cause: unknown) => {
           const problem = `cannot save all etcd keys of ${name}: ${errorMessageOf(cause)}`;
-          const next = 'Nothing was stopped. Fix the cause, or add --force and lose the changes since the newest snapshot.';
+          const next = 'Nothing was stopped. Fix the cause, or add --force and risk the changes since the newest snapshot.';
           if (!force) throw new RegentError('REGENT_KEYS_NOT_SAVED', problem, { next });
-          warn(output, `${problem}. Changes since the newest snapshot are lost.`);
+          warn(output, `${problem}. The next deploy recovers them from the members' logs, if it can.`);
           return null;
         });
+        return snapshot !== null;
       },
       tearDown: (servers) =>
         tearDown(fleet, servers).catch((cause: unknown) => {

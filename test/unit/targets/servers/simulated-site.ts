@@ -96,7 +96,10 @@ export class SimulatedSite implements Disposable {
       parts: this.parts,
       program: [],
       withData,
-      saveKeys: async () => this.changed('snapshot'),
+      saveKeys: async () => {
+        this.changed('snapshot');
+        return true;
+      },
       tearDown: async () => this.changed('teardown'),
       phase: (_, work) => work(),
     });

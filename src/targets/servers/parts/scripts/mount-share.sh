@@ -2,6 +2,7 @@
 # Keeps the share mounted at STORAGE/share.
 #
 #   mount-share.sh prepare STORAGE             makes STORAGE read-only, so that nothing is saved locally while the share is missing
+#   mount-share.sh members STORAGE             adds the folder for etcd's data, as `prepare` does, to a STORAGE that is in use
 #   mount-share.sh gluster STORAGE COMMAND…    runs the client with $SERVERS; exits when it does, or when the share is unmounted
 #   mount-share.sh bind STORAGE SOURCE         binds the site's mount; exits when either is unmounted
 #   mount-share.sh unmount STORAGE
@@ -18,6 +19,15 @@ unmount() {
 
 await_unmount() { exec findmnt --poll=umount --first-only --noheadings --nocanonicalize --output ACTION,TARGET --mountpoint "$1"; }
 
+mount_member_data() {
+  if [ ! -d "$storage/etcd-members" ]; then
+    mount -o remount,rw,nosuid,nodev "$storage"
+    mkdir "$storage/etcd-members"
+  fi
+  mount -o remount,ro,nosuid,nodev "$storage"
+  sh "${BASH_SOURCE[0]%/*}/../../../../provision/mount-member-data.sh" "${storage%/*}/etcd-members" "$storage"
+}
+
 case $action in
   prepare)
     unmount
@@ -26,10 +36,11 @@ case $action in
     mkdir -p "$storage"
     is_mounted "$storage" || mount -t tmpfs -o mode=755,size=4k regent "$storage"
     [ -d "$share" ] || mkdir -m 755 "$share"
-    mount -o remount,ro,nosuid,nodev "$storage"
     # Running containers see a remount only below a shared mount.
     mount --make-shared "$storage"
+    mount_member_data
     ;;
+  members) mount_member_data ;;
   gluster)
     await_unmount "$share" &
     # The command's first word enters GlusterFS' mount namespace.
