@@ -195,6 +195,10 @@ export class FakeWorld {
           chosen: null,
           sightings: endpoints.map(({ taskId }) => ({ taskId, local: 'absent' })),
         })),
+        surveyLogs: slot('surveyLogs', ({ endpoints }) => ({
+          hosts: endpoints.map(({ taskId }) => ({ readerId: taskId, logs: [] })),
+          usage: 'unused',
+        })),
         listMembers: slot('listMembers', (): readonly ListedMember[] => withQuorum(() => world.members)),
         addLearner: slot('addLearner', ({ peerUrl }) =>
           withQuorum(() => {
