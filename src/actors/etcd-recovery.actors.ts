@@ -59,7 +59,7 @@ export function defineRecoveryActors({ etcd, shell, store }: Pick<Ports, 'etcd' 
         return { ...found, readerId: node.taskId };
       };
       const hosts = await Promise.all(endpoints.map(read));
-      const readers = hosts.some(({ logs }) => logs.length > 0) ? endpoints : [];
+      const readers = hosts.some(({ logs, damaged = [] }) => logs.length + damaged.length > 0) ? endpoints : [];
       // A container whose folder is not the share lacks the record, so all must agree.
       const usages = await Promise.all(readers.map((node) => shell.readEtcdUsage(node, signal).catch(unanswered)));
       return { hosts, usage: usages.every((usage) => usage === 'unused') ? 'unused' : 'used' };

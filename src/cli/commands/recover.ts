@@ -100,7 +100,7 @@ function describeRecovery({ quorumLoss, containers, snapshots: [newest] }: Clust
     taskId === null
       ? "No voter responds. This starts etcd from the dead members' logs or the newest snapshot, " +
         'provided that the agents of the missing members are marked gone.'
-      : `This forces a new etcd cluster from ${source}${revision}. Writes that it has not received are lost.`,
+      : `This forces a new etcd cluster from ${source}${revision}. Writes that are in no log on its host are lost.`,
     ...(names === ''
       ? []
       : [`${names} may have later writes, and will be replaced. To keep a voter that is running, name it with --from.`]),

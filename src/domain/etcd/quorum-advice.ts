@@ -48,7 +48,9 @@ export function adviceFor(loss: QuorumLoss | undefined, nameOf = (taskId: string
   ];
   const holder = survivor == null ? 'the survivors' : `the survivor ${nameOf(survivor)}`;
   const lost =
-    survivor === null ? 'since the newest snapshot that are in no log on the remaining hosts' : `that ${holder} had not received`;
+    survivor === null
+      ? 'since the newest snapshot that are in no log on the remaining hosts'
+      : `that neither ${holder} nor another log on its host has`;
   const ahead = possiblyAhead.length === 0 ? '' : ` ${possiblyAhead.map(nameOf).join(' and ')} may have such writes.`;
   const hung = markGone.length === 0 ? '' : ' If a host is running and only its container hangs, kill that container instead.';
   return {

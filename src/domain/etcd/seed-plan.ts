@@ -18,6 +18,8 @@ export interface DeadMemberLog extends MemberLog {
 /** What one container finds on its host. */
 export interface HostLogs {
   readonly logs: readonly DeadMemberLog[];
+  /** The task ids of the dead members whose logs cannot be read. */
+  readonly damaged?: readonly string[];
   /** The revision of the newest snapshot. It is read only if there are logs. */
   readonly snapshotRevision?: string;
 }
@@ -49,10 +51,11 @@ const initialTerm = 1;
 export function planSeed(survey: LogSurvey, policy: OnQuorumLoss, failures: Readonly<Record<string, string>> = {}): SeedPlan {
   const logs = logsOfNewestCluster(survey).toSorted((a, b) => compareLogs(b, a));
   // A cluster without a leader holds only the snapshot that it started from, unless it was forced from a sole survivor.
-  if (logs.every((log) => log.term <= initialTerm && !(isOfVoter(log) && log.voters.length === 1)))
-    return { source: null, risk: null, needsConfirmation: false };
-  const latest = logs.find((log) => isOfVoter(log) && failures[log.taskId] === undefined);
-  const risk = latest !== undefined && wouldBeElected(latest, logs) ? null : describeRisk(logs, failures);
+  const hadLeader = logs.some((log) => log.term > initialTerm || (isOfVoter(log) && log.voters.length === 1));
+  const latest = hadLeader ? logs.find((log) => isOfVoter(log) && failures[log.taskId] === undefined) : undefined;
+  const [damaged] = survey.hosts.flatMap((host) => host.damaged ?? []);
+  const isComplete = latest === undefined ? !hadLeader && damaged === undefined : wouldBeElected(latest, logs);
+  const risk = isComplete ? null : describeRisk(logs, failures, damaged);
   return {
     source: latest === undefined ? null : { taskId: latest.taskId, readerId: latest.readerId },
     risk,
@@ -80,9 +83,10 @@ function wouldBeElected(candidate: MemberLog, logs: readonly MemberLog[]): boole
   return votes.length >= quorum(candidate.voters.length);
 }
 
-function describeRisk(logs: readonly DeadMemberLog[], failures: Readonly<Record<string, string>>): string {
+function describeRisk(logs: readonly DeadMemberLog[], failures: Readonly<Record<string, string>>, damaged: string | undefined): string {
   const failed = logs.find(({ taskId }) => failures[taskId] !== undefined);
-  return failed === undefined
+  if (failed !== undefined) return `the log of ${failed.taskId} cannot be saved: ${failures[failed.taskId]}`;
+  return damaged === undefined
     ? "the containers' hosts lack the logs of a majority of the dead members"
-    : `the log of ${failed.taskId} cannot be saved: ${failures[failed.taskId]}`;
+    : `the log of ${damaged} is damaged`;
 }

@@ -108,7 +108,7 @@ export const membership = chart.createStateConfig({
       meta: waiting(
         'a majority of the etcd members to respond',
         'Restore the containers. If they are permanently gone, run `./regent recover`: ' +
-          'etcd writes that the surviving members had not received are lost. Files in /shared stay.',
+          "etcd writes that are in no log on the survivor's host are lost. Files in /shared stay.",
         { tone: 'bad' },
       ),
       // Before the first election, there are no hostnames to clear, and the membership chart bootstraps again by itself.

@@ -59,6 +59,22 @@ topic("the members' logs", ['--standby', 'cold'], () => {
     assert.equal(await read('last-copy'), 'kept');
   });
 
+  for (const commands of [[['recover', '--yes']], [['down', '--force'], ['up']]])
+    test(`${commands.map(([command]) => command).join(' and ')}: a write that only the dead members have is kept`, async () => {
+      const value = commands[0][0];
+      await asUser('etcdctl put only-dead early');
+      const [leader, follower, lagging] = await members();
+      const killed = [leader, follower].map(idOf);
+      await asRoot('sv pause etcd', idOf(lagging));
+      await asRoot(`etcdctl put only-dead ${value}`, idOf(leader));
+      await succeeds(docker('kill', ...killed));
+      await endEtcd(lagging, killEtcd);
+      await eventually('the quorum is lost', async () => (await readStatusOf(name)).state.includes('quorumLost'));
+      for (const command of commands) await regent(...command);
+      await members(killed);
+      assert.equal(await read('only-dead'), value);
+    });
+
   test('of two restarted survivors, the dry run and --yes take the one with the later log', async () => {
     await regent('scale', '5');
     const [leader, ...followers] = await members();

@@ -6,6 +6,13 @@ import { poll } from '../../../util/wait.ts';
 import { openMembers, type Members } from './members.ts';
 import type { LocalCluster } from '../description.ts';
 
+export interface FinalSnapshot {
+  /** The newest snapshot in the share; `null` if no container holds etcd data. */
+  readonly snapshot: Snapshot | null;
+  /** Whether etcd had a leader. If not, the log of a dead member may have later writes. */
+  readonly isComplete: boolean;
+}
+
 const wakeTimeoutMs = 10_000;
 const pollEveryMs = 250;
 /** A cluster of one member commits without replication, so its revision may keep growing. */
@@ -14,12 +21,11 @@ const maxSaves = 3;
 /**
  * Takes the last etcd snapshot before the cluster stops. Saves once while the cluster still serves, so that the usual failures (a full or
  * unavailable share) interrupt nothing. Then stops all writes, and saves again if the newest snapshot lacks some.
- * @returns the newest snapshot in the share; `null` if no container holds etcd data
  * @throws {RegentError} `REGENT_SNAPSHOT_FAILED` if writes may be missing; what could be saved is in the share
  */
-export async function takeFinalSnapshot(members: Members, stopWrites: () => Promise<void>): Promise<Snapshot | null> {
+export async function takeFinalSnapshot(members: Members, stopWrites: () => Promise<void>): Promise<FinalSnapshot> {
   const before = await surveyAwake(members);
-  if (before.responding.length + before.unresponsive.length === 0) return null;
+  if (before.responding.length + before.unresponsive.length === 0) return { snapshot: null, isComplete: false };
   const mayLag = !hasLeader(before);
   let saved = await members.save(rankSources(before), mayLag);
   requireNone(possiblyAhead(before));
@@ -33,7 +39,7 @@ export async function takeFinalSnapshot(members: Members, stopWrites: () => Prom
     const [newest] = await members.cancelSnapshots(now.responding);
     // A file's revision is that of its last key, which is below the member's if etcd is empty or has compacted a final delete.
     const isOvertaken = newest !== undefined && newest.file !== saved.file && BigInt(newest.revision) < saved.revision;
-    if (latest === saved.revision && !isOvertaken) return newest ?? saved.snapshots[0] ?? null;
+    if (latest === saved.revision && !isOvertaken) return { snapshot: newest ?? saved.snapshots[0] ?? null, isComplete: !mayLag };
     if (saves === maxSaves) throw new RegentError('REGENT_SNAPSHOT_FAILED', 'a client keeps writing to the only etcd member');
     const upToDate = ranked.filter(({ revision }) => revision === latest);
     saved = await members.save(upToDate, mayLag);

@@ -23,7 +23,7 @@ import { removeFolder } from '../host/mounts.ts';
 import { isRunning } from '../host/services.ts';
 import { sharePath } from '../share/choice.ts';
 import { keyPath, readConfig } from '../access/cluster-files.ts';
-import { takeFinalSnapshot } from '../final-snapshot/final-snapshot.ts';
+import { takeFinalSnapshot, type FinalSnapshot } from '../final-snapshot/final-snapshot.ts';
 import { openMembers } from '../final-snapshot/members.ts';
 import { phasesOf, warn, type Output } from '../../../util/output.ts';
 import { leaveMesos, requireMesosReachable, startDaemons, stopDaemons } from './stop-daemons.ts';
@@ -60,20 +60,20 @@ export async function stopCluster(
     // Without the key file the stored secrets cannot be decrypted, and would keep the next daemon from starting.
     const forgetStore = force && cluster !== null && !existsSync(keyPath(name));
     const hasKeys = cluster !== null && readConfig(name) !== null && containerPids(name).length > 0;
-    const snapshot = hasKeys && !purge ? await saveKeys(cluster, force || isShutdown, output) : null;
+    const saved = hasKeys && !purge ? await saveKeys(cluster, force || isShutdown, output) : null;
     if (cluster !== null) await phase('daemon and its framework', () => stopFramework(cluster, force || isShutdown));
     if (purge) await uninstallBootService(name);
     const removal = await removeClusterLocked(name, { purge, phase, forgetStore });
-    // Without the final snapshot, the next start needs the members' logs.
-    if (snapshot !== null) await removeFolder(memberDataFolder(clusterPaths(name).state));
-    return { ...removal, snapshot };
+    // Unless the snapshot has every write, the next start needs the members' logs.
+    if (saved?.isComplete === true) await removeFolder(memberDataFolder(clusterPaths(name).state));
+    return { ...removal, snapshot: saved?.snapshot ?? null };
   });
   if (!isShutdown) await alignBootService(name, 'stop');
   return stopped;
 }
 
 /** Takes the final etcd snapshot. On success the daemons are stopped and etcd accepts no more writes. */
-async function saveKeys(cluster: LocalCluster, force: boolean, output: Output): Promise<Snapshot | null> {
+async function saveKeys(cluster: LocalCluster, force: boolean, output: Output): Promise<FinalSnapshot | null> {
   if (!force) await requireMesosReachable(cluster);
   let hasStoppedDaemons = false;
   try {

@@ -58,6 +58,12 @@ test('the snapshot is used if there is no log, or if the last bootstrap never ha
   assert.deepEqual(plan([log('b', 90), log('a', 3, { clusterId: 'new', revision: '900', term: 1 })], { policy: 'ask' }), [null, false]);
 });
 
+test('logs that are there, but cannot be read, are a risk unless the others are a majority', () => {
+  const planWith = (logs: DeadMemberLog[]) => planSeed({ hosts: [{ readerId: 'x', logs, damaged: ['c'] }], usage: 'used' }, 'auto');
+  assert.deepEqual(planWith([]), { source: null, risk: 'the log of c is damaged', needsConfirmation: true });
+  assert.equal(planWith([log('a', 9), log('b', 9)]).risk, null);
+});
+
 test('a log that cannot be saved gives way to an equal one, and to an earlier one only if that loses nothing or is confirmed', () => {
   const failures = { a: 'it is damaged' };
   assert.deepEqual(plan([log('a', 9), log('b', 9)], { failures }), ['b', false]);

@@ -9,6 +9,8 @@ const member = (id: string, revision: bigint, term = 2n): MemberProgress => ({ i
 const leader = (id: string, revision: bigint, term = 2n): MemberProgress => ({ id, revision, term, isLeader: true });
 const survey = (responding: readonly MemberProgress[], ...unresponsive: string[]): Survey => ({ responding, unresponsive });
 
+let wasComplete: boolean;
+
 /** The steps that are taken if the members report these surveys in turn. The last one repeats. */
 const stepsFor = (...surveys: Survey[]): Promise<readonly string[]> => stepsWith([], surveys);
 
@@ -30,13 +32,21 @@ async function stepsWith(listings: string[], surveys: Survey[]): Promise<readonl
       return { revision: sources[0]?.revision ?? assert.fail(), snapshots: [], file };
     },
   };
-  await takeFinalSnapshot(members, () => record('stop writes'));
+  const { isComplete } = await takeFinalSnapshot(members, () => record('stop writes'));
+  wasComplete = isComplete;
   return steps;
 }
 
 describe('the final snapshot', () => {
   test('is saved once if nothing is written meanwhile, and does not wait for a follower', async () => {
     assert.deepEqual(await stepsFor(survey([member('a', 5n), leader('b', 5n)], 'c')), ['save b,a', 'stop writes']);
+  });
+
+  test('may lack the writes of dead members if no member leads', async () => {
+    await stepsFor(survey([member('a', 5n)]));
+    assert.equal(wasComplete, false);
+    await stepsFor(survey([leader('a', 5n)]));
+    assert.equal(wasComplete, true);
   });
 
   test('is skipped if etcd never started', async () => {

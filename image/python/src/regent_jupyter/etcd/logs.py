@@ -20,7 +20,7 @@ import regent_snapshot
 
 from .client import Json
 from .folders import MEMBER, OWN, dead_members, member_in
-from .seed import replay
+from .seed import replay_copy
 from .wal import Log
 
 SCRATCH = OWN / "etcd-replay"
@@ -42,9 +42,11 @@ def database_revision(database: Path) -> int:
 
 
 def list_dead() -> Json:
-    logs = {folder: log for folder in dead_members() if (log := describe(member_in(folder)))}
+    found = {folder: describe(member_in(folder)) for folder in dead_members() if (member_in(folder) / "wal").exists()}
+    logs = {folder: log for folder, log in found.items() if log}
+    damaged = [folder.name for folder in found if folder not in logs]
     if not logs:
-        return {"logs": []}
+        return {"logs": [], "damaged": damaged}
     try:
         snapshots = regent_snapshot.kept(regent_snapshot.open_folder(), "")
     except SystemExit:
@@ -56,7 +58,7 @@ def list_dead() -> Json:
         is_of_newest = f"-{int(log['clusterId']):x}-" in newest["file"]
         revision = newest["revision"] if is_of_newest else database_revision(member_in(folder) / "snap/db")
         log.update(taskId=folder.name, revision=str(revision))
-    return {"logs": list(logs.values()), "snapshotRevision": newest["revision"]}
+    return {"logs": list(logs.values()), "damaged": damaged, "snapshotRevision": newest["revision"]}
 
 
 def has_snapshot(folder: int, key: bytes, revision: int) -> bool:
@@ -71,17 +73,13 @@ def has_snapshot(folder: int, key: bytes, revision: int) -> bool:
 
 
 def save(task_id: str, key: bytes) -> None:
-    """Replays a copy, so that the log remains evidence if this is interrupted."""
     source = next((member_in(folder) for folder in dead_members() if folder.name == task_id), None)
     if source is None:
         sys.exit(f"this host has no log of {task_id}")
     folder = regent_snapshot.open_folder()
-    copy = SCRATCH / "data/member"
-    copy.parent.mkdir(mode=0o700)
-    subprocess.run(["cp", "--recursive", "--sparse=always", source, copy], check=True, capture_output=True)
-    cluster_id = Log(copy).position().cluster_id
-    replay(copy.parent)
-    database = copy / "snap/db"
+    cluster_id = Log(source).position().cluster_id
+    replay_copy(source, SCRATCH / "data")
+    database = SCRATCH / "data/member/snap/db"
     # A snapshot is a database that is followed by its hash.
     with database.open("r+b") as file:
         file.write(hashlib.file_digest(file, "sha256").digest())

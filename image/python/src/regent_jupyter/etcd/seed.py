@@ -2,7 +2,7 @@
 Prepares the data folder of a new etcd cluster, before its member starts:
 
     regent_etcd_seed.py snapshot NOW_MS   from the newest intact snapshot, whose key comes on standard input; prints a report in JSON
-    regent_etcd_seed.py survivor          from this member's own data, as the only member
+    regent_etcd_seed.py survivor          as the only member, from its own log or a later one of a dead member on this host
 
 Both read the member's ETCD_* variables, may be interrupted and repeated, and raise the revision above any that clients have seen.
 """
@@ -14,14 +14,15 @@ import shutil
 import subprocess
 import sys
 import time
+from contextlib import suppress
 from functools import partial
 from pathlib import Path
 
 import regent_snapshot
 
 from .client import Json, private_etcd, retry
-from .folders import MEMBER, OWN, SURVIVOR
-from .wal import Log
+from .folders import MEMBER, OWN, SURVIVOR, dead_members, member_in
+from .wal import Log, Position
 
 SCRATCH = OWN / "etcd-seed"
 SURVIVOR_REVISION = Path("/run/regent/survivor-revision")
@@ -93,13 +94,41 @@ def replay(data_dir: Path) -> str:
         return client.call("maintenance/status")["header"]["revision"]
 
 
+def replay_copy(member: Path, data_dir: Path) -> str:
+    """Leaves a dead member's log as it is, so that it remains evidence if this is interrupted."""
+    data_dir.mkdir(mode=0o700)
+    subprocess.run(["cp", "--recursive", "--sparse=always", member, data_dir / "member"], check=True, capture_output=True)
+    return replay(data_dir)
+
+
+def later_logs(own: Position) -> list[Path]:
+    """The folders of the dead voters that have every committed entry of this log, and maybe more (Raft, 5.4.1). The latest comes first."""
+    found: list[tuple[int, int, Path]] = []
+    for member in map(member_in, dead_members()):
+        with suppress(OSError, ValueError):
+            dead = Log(member).position()
+            if dead.cluster_id == own.cluster_id and dead.member_id in dead.voters and (dead.term, dead.index) > (own.term, own.index):
+                found.append((dead.term, dead.index, member))
+    return [member for _, _, member in sorted(found, reverse=True)]
+
+
+def replay_latest() -> tuple[Path, str]:
+    """Returns a data folder and its revision. The recovery was allowed for the survivor's own log, so a damaged one is skipped."""
+    copy = SCRATCH / "dead"
+    for member in later_logs(Log(SURVIVOR / "member").position()):
+        with suppress(OSError, ValueError, RuntimeError, subprocess.CalledProcessError):
+            return copy, replay_copy(member, copy)
+        shutil.rmtree(copy, ignore_errors=True)
+    return SURVIVOR, replay(SURVIVOR)
+
+
 def from_survivor() -> None:
     if not MEMBER.exists():
-        revision = replay(SURVIVOR)
+        data_dir, revision = replay_latest()
         SURVIVOR_REVISION.write_text(revision)
         alone = f"{os.environ['ETCD_NAME']}={os.environ['ETCD_INITIAL_ADVERTISE_PEER_URLS']}"
         bump = revision_bump(int(revision), time.time_ns() // 1_000_000)
-        install(SURVIVOR / "member/snap/db", bump, alone, revision, "--skip-hash-check")
+        install(data_dir / "member/snap/db", bump, alone, revision, "--skip-hash-check")
     SURVIVOR.parent.rename(SCRATCH / "survivor")
 
 
