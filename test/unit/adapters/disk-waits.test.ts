@@ -65,7 +65,7 @@ test('writes that keep failing are reported once, and all pressure counts meanwh
   assert.deepEqual((await measure([sleeping, failing, failing, failing, failing])).readings, [0, error, 5_700, 7_600, 9_500]);
 });
 
-test("the write avoids a folder that the user names, which may hang, and leaves no file", async () => {
+test('the write avoids a folder that the user names, which may hang, and leaves no file', async () => {
   using folder = mkdtempDisposableSync(join(tmpdir(), 'regent-probe-'));
   assert.equal(probeFolder('no.such.cluster', join(folder.path, 'missing/key')), '/var/tmp');
   assert.equal(probeFolder('no.such.cluster', join(folder.path, 'key')), '/var/tmp');

@@ -15,6 +15,7 @@ export const needsPrivileges = { skip: missingPrivilege() !== null && 'needs the
 /** Utilities that the launcher can assume on any Debian system. */
 const basics = [
   'awk',
+  'base64',
   'bash',
   'cat',
   'chmod',
@@ -33,10 +34,12 @@ const basics = [
   'mv',
   'nice',
   'readlink',
+  'realpath',
   'rm',
   'sh',
   'sha256sum',
   'sort',
+  'stat',
   'sync',
   'tail',
   'tar',

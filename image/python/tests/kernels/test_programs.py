@@ -39,7 +39,7 @@ def assert_programs(owners, place, expected):
         ("sh -c 'sleep 900; true'", ["sleep"]),
         ("while :; do :; done", ["bash"]),
         ("(read -r line; true)", ["bash"]),
-        ("exec bash -c 'read -r line; true'", ["bash"]),
+        ("exec bash --norc -c 'read -r line; true'", ["bash"]),
     ],
 )
 def test_everything_in_a_terminal_but_an_idle_shell_is_work(shell, line, expected):

@@ -13,7 +13,6 @@ from regent_signatures import FolderSignatureStore
 STATE_PATHS = {
     "contents.staging.STAGING": "staging",
     "contents.uploads.STAGING": "staging",
-    "jobs.files.FOLDER": "jobs",
     "outputs.ledger.PATH": "outputs/ledger.json",
     "outputs.store.FOLDER": "outputs",
     "versions.checkpoints.FOLDER": "versions",
@@ -48,6 +47,7 @@ def notebooks(volume, tmp_path, monkeypatch):
 def redirect_state(monkeypatch, shared, settings):
     for name, path in STATE_PATHS.items():
         monkeypatch.setattr(f"regent_jupyter.{name}", str(shared / ".jupyter" / path))
+    monkeypatch.setattr("regent_jupyter.jobs.files.FOLDER", shared / ".jupyter/jobs")
     settings.mkdir()
     monkeypatch.setattr("regent_jupyter.container.settings.FOLDER", settings)
     monkeypatch.setattr("regent_jupyter.contents.staging._recorded_folders", set())

@@ -9,6 +9,7 @@ from __future__ import annotations
 import functools
 import json
 import os
+import re
 import shutil
 import sys
 from contextlib import suppress
@@ -55,7 +56,7 @@ def _add_secret(value: str) -> str:
 def _add_secret_fields(fields: dict[str, Any]) -> None:
     """A notebook parses a secret such as a service account's key, and then holds its fields instead of its text."""
     for name, value in fields.items():
-        if isinstance(value, str) and name.lower().endswith(("key", "secret", "password", "token")):
+        if isinstance(value, str) and re.search("(key|secret|password|token)$", name.lower()):
             _add_secret(value)
 
 
