@@ -3,6 +3,7 @@ import { openEtcdAuthority, type EtcdAuthority } from '../adapters/etcd/authorit
 import { createEtcdCluster } from '../adapters/etcd/cluster.ts';
 import { readMesosAccess } from '../adapters/mesos/access.ts';
 import { createMesosScheduler } from '../adapters/mesos/scheduler.ts';
+import { screenOffers } from '../adapters/mesos/screen-offers.ts';
 import { openAuthority, type Authority } from '../adapters/ssh/authority.ts';
 import { createNodeShell } from '../adapters/ssh/node-shell.ts';
 import { createClusterStore } from '../adapters/store/cluster-store.ts';
@@ -10,6 +11,7 @@ import { infraEtcdFrom } from '../adapters/store/infra-etcd.ts';
 import { snapshotKey } from '../adapters/store/key-file.ts';
 import { identityKeyOf } from '../adapters/store/login-key.ts';
 import type { ClusterContext } from '../machines/cluster/context.ts';
+import { findObstacles } from '../provision/open-agents.ts';
 import { frameworkOf } from './framework.ts';
 import { egressInEffect, type DaemonSettings } from './settings.ts';
 import { openTokens, type Secrets, type Tokens } from './tokens.ts';
@@ -69,16 +71,21 @@ export async function openAdapters(settings: DaemonSettings, context: () => Pick
     timezone: settings.timezone,
     userSecrets: userSecrets.current,
   });
-  const scheduler = createMesosScheduler({ ...readMesosAccess(settings), framework: frameworkOf(settings) });
   return {
     store,
     shell,
     etcd: createEtcdCluster(etcdAuthority),
-    scheduler,
+    scheduler: openScheduler(settings),
     authority,
     etcdAuthority,
     secrets,
     tokens,
     userSecrets,
   };
+}
+
+/** Only the Mesos containerizer needs the agents' port open to the containers. */
+export function openScheduler(settings: DaemonSettings): Adapters['scheduler'] {
+  const scheduler = createMesosScheduler({ ...readMesosAccess(settings), framework: frameworkOf(settings) });
+  return settings.containerizer === 'mesos' ? screenOffers(scheduler, () => findObstacles(settings)) : scheduler;
 }

@@ -32,6 +32,16 @@ export async function controlPlaneOf(settings: ControlPlaneSettings): Promise<Co
   };
 }
 
+/** The services that containers must not reach. An agent at a port that they need is exempt only if it is known to require a login. */
+export async function forbiddenServices(plane: ControlPlane): ReturnType<ControlPlane['findServices']> {
+  const services = (await plane.findServices()).map(async (service) => {
+    if (!plane.neededPorts.includes(service.port)) return [service];
+    const isClosed = await plane.requiresLogin?.(service).catch(() => null);
+    return isClosed === true ? [] : [{ ...service, of: `${service.of}, which ${isClosed === null ? 'may require' : 'requires'} no login` }];
+  });
+  return (await Promise.all(services)).flat();
+}
+
 function hostOf(url: string): { readonly host: string; readonly port: number } {
   const { hostname, port, protocol } = new URL(url);
   return { host: hostname, port: Number(port) || (protocol === 'https:' ? 443 : 80) };

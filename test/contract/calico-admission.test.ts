@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { after, afterEach, before, describe, test, type TestContext } from 'node:test';
 import { reconcileAdmission, type AdmissionOptions } from '../../src/adapters/calico/admission.ts';
 import { labelEndpoints } from '../../src/adapters/calico/container-endpoints.ts';
-import { reconcileIsolation } from '../../src/adapters/calico/isolation.ts';
+import { isolationPolicy, reconcileIsolation } from '../../src/adapters/calico/isolation.ts';
 import { listResources, storePolicy } from '../../src/adapters/calico/policies.ts';
 import { removePolicies } from '../../src/adapters/calico/remove-policies.ts';
 import { announceAddresses, clientPrefixes, readClients } from '../../src/adapters/clients/client-addresses.ts';
@@ -147,8 +147,8 @@ describe('admission by Calico', { skip: canRun ? false : "needs root and the cac
     assert.deepEqual(await readClients(replay.etcd, 'lab'), []);
   });
 
-  /** Runs one check of the isolation, with these agents in Mesos. */
-  const isolate = (...agents: readonly (readonly [string, string])[]): Promise<void> =>
+  /** Runs one check of the isolation, with these agents in Mesos. By default, they require a login. */
+  const isolate = (...agents: readonly (readonly [hostname: string, address: string, api?: 'open' | 'silent'])[]): Promise<void> =>
     reconcileIsolation(replay.etcd, {
       cluster: 'lab',
       network: 'regent',
@@ -158,7 +158,12 @@ describe('admission by Calico', { skip: canRun ? false : "needs root and the cac
         Promise.resolve({
           findServices: () => Promise.resolve([]),
           neededPorts: [5_051],
-          agents: agents.map(([hostname, address]) => ({ hostname, address })),
+          agents: agents.map(([hostname, address]) => ({ hostname, address, port: 5_051 })),
+          async requiresLogin({ address }) {
+            const api = agents.find((agent) => agent[1] === address)?.[2];
+            if (api === 'silent') throw new Error('no answer');
+            return api !== 'open';
+          },
         }),
       report: () => undefined,
     }).stop();
@@ -174,6 +179,28 @@ describe('admission by Calico', { skip: canRun ? false : "needs root and the cac
     assert.deepEqual(await openAt(), ['10.50.0.11/32', '10.50.0.12/32']);
     await isolate(['agent1', '10.50.0.11']);
     assert.deepEqual(await openAt(), ['10.50.0.11/32']);
+  });
+
+  test('the port of an agent that runs no container is opened only while the agent requires a login', ci, async () => {
+    const own = ['agent1', '10.50.0.11', 'open'] as const;
+    for (const [api, isOpened] of [
+      ['silent', false],
+      [undefined, true],
+      ['silent', true],
+      ['open', false],
+    ] as const) {
+      await isolate(own, api === undefined ? ['hub', hub] : ['hub', hub, api]);
+      assert.equal(JSON.stringify(await listResources(replay.etcd, 'globalnetworkpolicies')).includes(`"${hub}/32"`), isOpened, api);
+      await expectConnection('c1', hub, 5_051, isOpened);
+      await expectConnection('c1', '10.50.0.11', 5_051, true);
+    }
+  });
+
+  test('if every agent is open, the port is closed at every address', async () => {
+    await storePolicy(replay.etcd, 'regent-lab', isolationPolicy('lab', 'regent', [5_051], []), 'replace');
+    await expectConnection('c1', hub, 5_051, false);
+    await isolate(['hub', hub, 'open']);
+    assert.doesNotMatch(JSON.stringify(await listResources(replay.etcd, 'globalnetworkpolicies')), /5051/);
   });
 
   test("the policies are removed after the last container's endpoint, and never before", ci, async (context) => {

@@ -4,12 +4,15 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { after, before, describe, test, type TestContext } from 'node:test';
-import { reconcileIsolation, type IsolationOptions } from '../../src/adapters/calico/isolation.ts';
+import { isolationPolicy, reconcileIsolation, type IsolationOptions } from '../../src/adapters/calico/isolation.ts';
+import { storePolicy } from '../../src/adapters/calico/policies.ts';
 import { readEndpoints } from '../../src/adapters/calico/inventory.ts';
 import { createEvent, type RegentEvent } from '../../src/domain/events/catalog.ts';
 import { readSettings } from '../../src/domain/settings.ts';
 import { endpointName, resourceKey, resourcesOf, type Resource } from '../../src/protocols/calico/resources.ts';
 import { controlPlaneOf } from '../../src/provision/control-plane.ts';
+import { findObstacles } from '../../src/provision/open-agents.ts';
+import { startAgents } from '../support/mesos-agents.ts';
 import { until } from '../support/deadline.ts';
 import { ci } from '../support/tags.ts';
 import { canRun, sh } from '../cluster/rig/felix/agents.ts';
@@ -110,7 +113,7 @@ describe('isolation by Calico', { skip: canRun ? false : "needs root and the cac
 
   test("an agent's port is opened although the name of another server no longer resolves", async (context) => {
     // The label is too long for a DNS query.
-    const { agent, controlPlane } = await mesosWithAgent(context, [], [`http://${'x'.repeat(64)}.invalid:2379`]);
+    const { agent, controlPlane } = await mesosWithAgent(context, ['/flags', '/api/v1'], [`http://${'x'.repeat(64)}.invalid:2379`]);
     await start(context, { controlPlane }).stop();
     assert.ok(JSON.stringify(await policies()).includes(`"nets":["127.0.0.1/32"],"ports":[${agent.port}]`));
   });
@@ -141,6 +144,21 @@ describe('isolation by Calico', { skip: canRun ? false : "needs root and the cac
     await once(guarded.agent.server, 'listening');
     watching.check();
     assert.equal((await watching.nextEvent()).code, 'policy.enforced');
+  });
+
+  test('an open agent blocks launches elsewhere only while the policies let containers reach it', ci, async (context) => {
+    const { mesos, ports } = await startAgents(context, { a: 'closed', b: 'open' });
+    const settings = { ...readSettings([]), name: 'blocked', network: 'regent', mesos, infraEtcd: [replay.url] };
+    context.after(() => replay.etcd.delete(resourceKey('globalnetworkpolicies', 'default.blocked')));
+    const blocked = async (): Promise<readonly string[]> =>
+      [...(await findObstacles(settings))].flatMap(([agent, obstacle]) => (obstacle === null ? [] : agent));
+    const allow = (...open: readonly number[]) =>
+      storePolicy(replay.etcd, 'blocked', isolationPolicy('blocked', 'regent', open, ['127.0.0.1/32']), 'replace');
+    assert.deepEqual(await blocked(), ['a', 'b']);
+    await allow(ports['a'] ?? 0);
+    assert.deepEqual(await blocked(), ['b']);
+    await allow(...Object.values(ports));
+    assert.deepEqual(await blocked(), ['a', 'b']);
   });
 
   test('an address alone does not identify an endpoint for labelling', ci, async (context) => {

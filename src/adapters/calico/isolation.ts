@@ -18,8 +18,8 @@ export interface ControlPlane {
   readonly findServices: () => Promise<readonly Service[]>;
   /** Host TCP ports that containers need: Mesos' own executors run in the container's network and connect to their agent. */
   readonly neededPorts: readonly number[];
-  /** The hosts at which those ports are open. Default: any. */
-  readonly agents?: readonly { readonly hostname: string; readonly address: string }[];
+  /** The hosts at which those ports may be opened. Default: any. */
+  readonly agents?: readonly (CalicoService & { readonly hostname: string })[];
   /** Probes a service at one of those ports, and rejects if it does not respond. Default: no login is required. */
   readonly requiresLogin?: (service: CalicoService) => Promise<boolean>;
   /** A newly elected master lists no agents yet. The stored policy then stays, and nothing is reported. */
@@ -79,24 +79,33 @@ export function reconcileIsolation(etcd: EtcdJsonClient, enclosure: IsolationOpt
 }
 
 /**
- * The agents' addresses; `undefined` for any address. While Mesos does not list the agent of some container, the stored addresses stay,
- * because its executor must reconnect within seconds when that agent restarts.
+ * The addresses of the agents whose port the containers may reach; `undefined` for any address. These are the agents that require a login,
+ * and those that run a container, because its executor must reconnect within seconds when that agent restarts. For the same reason, the
+ * stored addresses stay while Mesos does not list the agent of some container. An agent that does not respond keeps its stored state.
  */
 async function agentNets(
   etcd: EtcdJsonClient,
   cluster: string,
-  { agents = [] }: ControlPlane,
+  { agents = [], neededPorts, requiresLogin }: ControlPlane,
   endpoints: readonly Endpoint[],
 ): Promise<readonly string[] | undefined> {
-  if (agents.length === 0) return undefined;
-  const isCovered = ({ metadata, spec }: Endpoint): boolean =>
-    metadata.labels?.['regent-cluster'] !== cluster || agents.some(({ hostname }) => hostname === spec.node);
-  const stored = async (): Promise<readonly string[] | undefined> =>
-    (await listResources<PolicySpec>(etcd, 'globalnetworkpolicies'))
-      .find(({ metadata }) => metadata.name === `default.${policyNames(cluster).isolation}`)
-      ?.spec.egress?.find(({ protocol }) => protocol === 'TCP')?.destination?.nets;
-  const kept = endpoints.every(isCovered) ? [] : await stored();
-  return kept && [...new Set([...kept, ...agents.map(({ address }) => `${address}/32`)])].toSorted();
+  if (agents.length === 0 || neededPorts.length === 0) return undefined;
+  const inUse = endpoints.filter(({ metadata }) => metadata.labels?.['regent-cluster'] === cluster).map(({ spec }) => spec.node);
+  const policy = (await listResources<PolicySpec>(etcd, 'globalnetworkpolicies')).find(
+    ({ metadata }) => metadata.name === `default.${policyNames(cluster).isolation}`,
+  );
+  const rule = policy?.spec.egress?.find(({ protocol }) => protocol === 'TCP');
+  const stored = policy !== undefined && rule === undefined ? [] : rule?.destination?.nets;
+  const kept = inUse.every((node) => agents.some(({ hostname }) => hostname === node)) ? [] : stored;
+  if (kept === undefined) return undefined;
+  const netOf = ({ address }: CalicoService): string => `${address}/32`;
+  const used = agents.filter(({ hostname }) => inUse.includes(hostname)).map(netOf);
+  const probes = agents.map(async (agent) => {
+    const isSafe = used.includes(netOf(agent)) || (await requiresLogin?.(agent).catch(() => stored?.includes(netOf(agent))));
+    return isSafe === true ? null : netOf(agent);
+  });
+  const unsafe = await Promise.all(probes);
+  return [...new Set([...kept, ...agents.map(netOf)])].filter((net) => !unsafe.includes(net)).toSorted();
 }
 
 /**
@@ -126,7 +135,10 @@ export function isolationPolicy(
   nets: readonly string[] | undefined,
 ): PolicySpec {
   const needed: readonly Rule[] =
-    ports.length === 0 ? [] : [{ action: 'Pass', protocol: 'TCP', source: {}, destination: { ...(nets && { nets }), ports } }];
+    // Calico reads an empty list of networks as any address.
+    ports.length === 0 || nets?.length === 0
+      ? []
+      : [{ action: 'Pass', protocol: 'TCP', source: {}, destination: { ...(nets && { nets }), ports } }];
   return {
     order: 100,
     egress: [

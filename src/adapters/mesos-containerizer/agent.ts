@@ -5,8 +5,16 @@ import { principalSteps } from '../../domain/mesos/refusals.ts';
 import type { MesosAccess } from '../mesos/access.ts';
 import { loginHeader } from '../mesos/http.ts';
 
+export interface AgentLogin {
+  readonly principal: string;
+  readonly secret: string;
+}
+
 /** The masters' connection settings, which also apply to agents. */
-export type AgentAccess = Partial<MesosAccess>;
+export interface AgentAccess extends Partial<MesosAccess> {
+  /** The login of agents on this machine, for those that refuse the masters' one. It needs no TLS. */
+  readonly localLogin?: AgentLogin | undefined;
+}
 
 export interface AgentQuery<T> {
   /** Names the requested data in error messages, for example "its flags". */
@@ -68,14 +76,15 @@ async function exchange(
   access: AgentAccess,
   options: AgentRequestOptions,
 ): Promise<{ readonly statusCode: number; readonly text: string }> {
-  const { masters = '', ca } = access;
-  const authenticated = { ...options, headers: { ...options.headers, ...loginHeader(access) } };
-  const send = async (scheme: 'http' | 'https', dispatcher?: Dispatcher): Promise<{ statusCode: number; text: string }> => {
+  const { masters = '', ca, localLogin } = access;
+  const send = async (scheme: 'http' | 'https', dispatcher?: Dispatcher, login = access): Promise<{ statusCode: number; text: string }> => {
     const { statusCode, body } = await request(`${scheme}://${agent}${path}`, {
-      ...authenticated,
+      ...options,
+      headers: { ...options.headers, ...loginHeader(login) },
       ...(dispatcher === undefined ? {} : { dispatcher }),
     });
-    return { statusCode, text: await body.text() };
+    const text = await body.text();
+    return statusCode === 401 && login.localLogin !== undefined ? send(scheme, dispatcher, login.localLogin) : { statusCode, text };
   };
   if (ca === undefined && !masters.startsWith('https:')) return send('http');
   const overTls = new Agent({ connect: ca === undefined ? {} : { ca } });
@@ -84,6 +93,7 @@ async function exchange(
   } catch (error) {
     if (!noTlsCodes.includes((error as NodeJS.ErrnoException).code ?? '')) throw error;
     if (access.secret === undefined) return await send('http');
+    if (localLogin !== undefined) return await send('http', undefined, localLogin);
     throw new RegentError('REGENT_MESOS_UNREACHABLE', `the Mesos agent at ${agent} does not use TLS, so the secret is not sent`, {
       cause: error,
       next: 'Start the agent with TLS, as the masters are (LIBPROCESS_SSL_ENABLED=true, with its key and certificate), then try again.',
@@ -98,7 +108,10 @@ export function agentFlagsOf(agent: string, access: AgentAccess, timeoutMs = 5_0
   return queryAgent(agent, access, { what: 'its flags', path: '/flags', read: readFlags }, timeoutMs);
 }
 
-/** Whether the agent refuses anonymous requests in its read-only and its read-write realm. Rejects if it is unreachable. */
+/**
+ * Whether the agent refuses anonymous requests in its read-only and its read-write realm, or has neither, as the embedded agent. Rejects if
+ * it is unreachable.
+ */
 export async function requiresLogin(agent: string, { masters, ca }: MesosAccess, timeoutMs = 5_000): Promise<boolean> {
   const anonymous = { masters, ...(ca === undefined ? {} : { ca }) };
   const common = { headers: { 'content-type': 'application/json' }, signal: AbortSignal.timeout(timeoutMs) };
@@ -106,7 +119,7 @@ export async function requiresLogin(agent: string, { masters, ca }: MesosAccess,
     exchange(agent, '/flags', anonymous, { ...common, method: 'GET' }),
     exchange(agent, '/api/v1', anonymous, { ...common, method: 'POST', body: '{"type":"GET_HEALTH"}' }),
   ]);
-  return responses.every(({ statusCode }) => statusCode === 401);
+  return [401, 404].some((refusal) => responses.every(({ statusCode }) => statusCode === refusal));
 }
 
 function readFlags(response: unknown): Readonly<Record<string, string>> {

@@ -16,6 +16,7 @@ import { isActive, isAdvancing, settledSpec } from '../../domain/changes/rollout
 import { readSettings, settingSpecs, type Settings } from '../../domain/settings.ts';
 import { rolloutView, type ClusterContext, type ClusterEvent } from '../../machines/cluster/context.ts';
 import { limits } from '../../machines/shared/limits.ts';
+import { requireSafeAgent } from '../../provision/open-agents.ts';
 import { onSnapshot, type ClusterActor, type ClusterSnapshot as Snapshot } from '../cluster-logic.ts';
 import type { DaemonContext, Feature } from '../context.ts';
 import { egressInEffect } from '../settings.ts';
@@ -83,6 +84,7 @@ export const apply: Feature = (daemon) => {
       agents,
       nameOf,
     });
+    if (plan.rolloutId !== null && !plan.isResumed && settings.containerizer === 'mesos') await requireSafeAgent(settings);
     const to = toSpec(plan.to);
     const isStored = (snapshot: Snapshot): boolean => !snapshot.hasTag('savingCommand');
     // A request that resumes a rollout in progress keeps its kernel timeout, unless it sets another one.

@@ -14,6 +14,7 @@ export const mesosEvents = {
   'mesos.teardown_abandoned': defineEvent('error', {}, () => 'the framework teardown timed out, exiting'),
   'mesos.orphan_killed': defineEvent('info', task, (f) => `killing the orphaned task ${f.taskId}`),
   'mesos.resources_insufficient': defineFailure('error', 'insufficient resources'),
+  'mesos.agents_unsafe': defineFailure('error', 'no offered agent is safe for a container'),
   'agent.lost': defineEvent(
     'warning',
     { ...agent, taskIds: 'strings' },

@@ -5,12 +5,14 @@ import { loadOf } from './spreading.ts';
 /** The outcome of matching Mesos offers to pending containers. Each offer is either used or declined. */
 export interface OfferAssignment {
   readonly chosen: readonly { readonly slot: number; readonly offer: PlacementOffer }[];
-  /** Ids of the offers that are too small for a container. */
+  /** Ids of the offers that are too small for a container, or have an obstacle. */
   readonly tooSmall: readonly string[];
   /** Ids of the offers that are large enough, but not needed. */
   readonly idle: readonly string[];
-  /** A message that compares the needed and the offered resources; empty unless containers are waiting and offers were too small. */
+  /** Why containers wait although there were offers; empty otherwise. It compares the needed and the offered resources. */
   readonly shortage: string;
+  /** Whether `shortage` names obstacles instead, without which an offer would do. */
+  readonly isObstructed: boolean;
 }
 
 /** Assigns an offer to each container in the `wanted` phase, as far as the offers suffice. */
@@ -28,11 +30,16 @@ export function assignOffers(
   const missing = waiting.length - chosen.length;
   const tooSmall = left.filter((offer) => !fits(offer, need)).map(({ offerId }) => offerId);
   const spare = left.filter((offer) => fits(offer, need)).map(({ offerId }) => offerId);
+  const obstacles = missing === 0 ? [] : left.flatMap(({ obstacle, ...offer }) => (fits(offer, need) ? (obstacle ?? []) : []));
+  const waiters = missing === 1 ? '1 container waits' : `${missing} containers wait`;
+  const describe = (): string =>
+    obstacles.length > 0 ? `${waiters}: ${[...new Set(obstacles)].join('; ')}` : `${waiters} for ${shortfallOf(missing, need, left)}`;
   return {
     chosen,
     tooSmall,
     idle: missing === 0 ? spare : [],
-    shortage: missing > 0 && tooSmall.length > 0 ? shortageOf(missing, need, left) : '',
+    shortage: missing > 0 && tooSmall.length > 0 ? describe() : '',
+    isObstructed: obstacles.length > 0,
   };
 }
 
@@ -46,14 +53,10 @@ export function afterAssignment(reports: ContainerReports, chosen: OfferAssignme
   return { ...reports, ...launching };
 }
 
-function shortageOf(missing: number, need: Need, left: readonly PlacementOffer[]): string {
+function shortfallOf(missing: number, need: Need, left: readonly PlacementOffer[]): string {
   const quantity = (millis: number): string => String(millis / 1000);
   const figures = left.map(
     ({ hostname, cpusMillis, memMillis }) => `${hostname} has ${quantity(cpusMillis)} CPUs and ${quantity(memMillis)} MiB`,
   );
-  const waits = missing === 1 ? '1 container waits' : `${missing} containers wait`;
-  return (
-    `${waits} for ${quantity(need.cpusMillis)} CPUs and ${quantity(need.memMillis)} MiB${missing === 1 ? '' : ' each'}: ` +
-    figures.join(', ')
-  );
+  return `${quantity(need.cpusMillis)} CPUs and ${quantity(need.memMillis)} MiB${missing === 1 ? '' : ' each'}: ${figures.join(', ')}`;
 }

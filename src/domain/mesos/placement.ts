@@ -9,6 +9,8 @@ export interface PlacementOffer {
   readonly attributes: Readonly<Record<string, string>>;
   /** Whether the agent is scheduled for maintenance. */
   readonly isLeaving?: boolean;
+  /** Why no container may start on the agent, with the next step. */
+  readonly obstacle?: string;
 }
 
 /** Mesos' request to release an agent's resources before scheduled maintenance. */
@@ -29,8 +31,9 @@ export type AgentPenalty = (agentId: string) => number;
 
 const noPenalty: AgentPenalty = () => 0;
 
+/** Whether a container may start on the offer, and has room there. */
 export function fits(offer: PlacementOffer, need: Need): boolean {
-  return offer.cpusMillis >= need.cpusMillis && offer.memMillis >= need.memMillis;
+  return offer.obstacle === undefined && offer.cpusMillis >= need.cpusMillis && offer.memMillis >= need.memMillis;
 }
 
 /**

@@ -109,7 +109,7 @@ export interface ClusterContext {
   heldOffers: readonly PlacementOffer[];
   /** Inverse offers for the agents that Mesos wants back for maintenance. Each is kept until its agent is empty. */
   leaving: readonly InverseOffer[];
-  /** Why the missing containers cannot be placed, with resource figures. Empty if there is no shortage. */
+  /** Why the missing containers cannot be placed, with resource figures or the offers' obstacles. Empty if there is no shortage. */
   shortage: string;
   /** Recent launch failures, by agent id. */
   launchFailures: LaunchFailuresByAgent;

@@ -49,7 +49,7 @@ export const mesosActions = {
     const offers = made.filter((offer) => !isUnusable(offer));
     if (offers.length === 0) return;
     const spec = specToLaunch(context);
-    const { chosen, tooSmall, idle, shortage } = assignOffers(context.reports, spec, offers, (agentId) =>
+    const { chosen, tooSmall, idle, shortage, isObstructed } = assignOffers(context.reports, spec, offers, (agentId) =>
       penaltyOf(context.launchFailures, agentId),
     );
     for (const { slot, offer } of chosen) {
@@ -65,7 +65,8 @@ export const mesosActions = {
     }
     if (shortage !== context.shortage) {
       enqueue.assign({ shortage });
-      if (shortage !== '') enqueue.emit(reported(createEvent('mesos.resources_insufficient', { reason: shortage })));
+      const code = isObstructed ? 'mesos.agents_unsafe' : 'mesos.resources_insufficient';
+      if (shortage !== '') enqueue.emit(reported(createEvent(code, { reason: shortage })));
     }
   }),
 

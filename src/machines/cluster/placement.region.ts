@@ -32,7 +32,10 @@ export const placement = chart.createStateConfig({
       after: { reviveEveryMs: { target: 'awaitingOffers', reenter: true } },
     },
     awaitingResources: {
-      meta: waiting('a Mesos offer with enough resources', 'Add agent capacity, or lower `--cpus` and `--mem`.'),
+      meta: waiting(
+        'a Mesos offer with enough resources',
+        'Add agent capacity, or lower `--cpus` and `--mem`. If `status` names an agent that requires no login, fix that first.',
+      ),
       description: 'Offers may still be suppressed, so they are revived periodically.',
       entry: 'reviveOffers',
       always: { guard: not('hasShortage'), target: 'allPlaced' },

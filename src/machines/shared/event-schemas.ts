@@ -82,7 +82,7 @@ const offer = record(
     memMillis: count,
     attributes: { type: 'object', additionalProperties: text },
   },
-  { isLeaving: flag },
+  { isLeaving: flag, obstacle: text },
 );
 const inverseOffers = list(record({ offerId: text, agentId: text }, { hasStarted: { const: true } }));
 const news = record(

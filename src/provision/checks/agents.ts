@@ -2,9 +2,10 @@
 import { localAddresses } from '../../adapters/local-addresses.ts';
 import { readMesosAccess } from '../../adapters/mesos/access.ts';
 import { agentsOf } from '../../adapters/mesos/operator.ts';
-import { agentFlagsOf } from '../../adapters/mesos-containerizer/agent.ts';
+import { agentFlagsOf, type AgentLogin } from '../../adapters/mesos-containerizer/agent.ts';
 import { errorMessageOf } from '../../domain/errors.ts';
 import { containerizerFix } from '../../domain/mesos/missing-containerizer.ts';
+import { closeAgentsFix } from '../../domain/mesos/open-agents.ts';
 import { principalSteps } from '../../domain/mesos/refusals.ts';
 import type { Settings } from '../../domain/settings.ts';
 import { hostCgroupVersion, type CgroupVersion } from '../apache-mesos.ts';
@@ -19,6 +20,7 @@ export interface AgentHosts {
   readonly hasExecutorWrapper: boolean;
   /** Whether, without the setting, the agents' flags choose the containerizer. Otherwise it is docker. */
   readonly detectsContainerizer?: boolean;
+  readonly localLogin?: AgentLogin | undefined;
 }
 
 interface Gap extends Problem {
@@ -54,8 +56,8 @@ export function missingGuarantees(flags: Flags, { cgroupVersion, hasExecutorWrap
   };
   const apiGap = {
     id: 'agent-api',
-    message: "a notebook can use the agent's API, which runs any command as root on the host",
-    fix: 'Start the agents with --authenticate_http_readonly, --authenticate_http_readwrite and --http_credentials.',
+    message: "the agent's API runs any command as root without a login, so no container starts where it can reach that",
+    fix: closeAgentsFix,
   };
   return [
     ...needs('agent-pid-namespace', 'namespaces/pid', "containers see the host's processes"),
@@ -94,9 +96,10 @@ export async function examineAgents({ mesos, ...settings }: Settings, hosts: Age
   const errors: string[] = [];
   const replies = await Promise.all(
     agents.map(async ({ hostname, address, port }) => {
-      const flags = await agentFlagsOf(`${address}:${port}`, access).catch((cause: unknown): Flags | undefined =>
-        // The embedded agent serves no flags.
-        errorMessageOf(cause).includes(': 404 ') ? { containerizers: 'docker' } : void errors.push(errorMessageOf(cause)),
+      const flags = await agentFlagsOf(`${address}:${port}`, { ...access, localLogin: hosts.localLogin }).catch(
+        (cause: unknown): Flags | undefined =>
+          // The embedded agent serves no flags.
+          errorMessageOf(cause).includes(': 404 ') ? { containerizers: 'docker' } : void errors.push(errorMessageOf(cause)),
       );
       return flags === undefined ? [] : [{ hostname, address, flags }];
     }),
@@ -116,7 +119,7 @@ export async function examineAgents({ mesos, ...settings }: Settings, hosts: Age
   const missing = [...Map.groupBy(gaps, ({ id }) => id).values()].flatMap((same) =>
     same.slice(0, 1).map(({ id, message, fix, isUncertain = false }) => ({
       id,
-      ...(isUncertain ? skipped : warning)(
+      ...(isUncertain ? skipped : id === 'agent-api' ? error : warning)(
         `${same.map(({ hostname }) => hostname).join(', ')}: ${message}`,
         id === 'agent-api' ? `${fix} ${credentials}` : fix,
       ),

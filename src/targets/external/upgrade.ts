@@ -1,6 +1,9 @@
 /** Upgrades a deployment with `run`. The operator manages its processes, so Regent can replace only the containers. */
+import { readMesosAccess } from '../../adapters/mesos/access.ts';
 import { RegentError, UsageError } from '../../domain/errors.ts';
+import { requireClosedAgents } from '../../domain/mesos/open-agents.ts';
 import { readSettings } from '../../domain/settings.ts';
+import { probeAgents } from '../../provision/open-agents.ts';
 import { version } from '../../util/installation.ts';
 import type { Options } from '../../config/options.ts';
 import { kernelWaitOf } from '../operations/kernel-wait.ts';
@@ -23,8 +26,14 @@ export async function planUpgrade({ name, api }: Cluster, options: Options, outp
     throw new RegentError('REGENT_DOWNGRADE', `the cluster ${name} runs Regent ${from}, which is newer than this command (${version})`, {
       next: 'Nothing was changed. Use a newer version of Regent.',
     });
+  const { image, mesos, ...settings } = readSettings(sourcesOf(options, process.env));
   if (from !== version) {
+    if (mesos !== undefined && settings.containerizer === 'mesos')
+      requireClosedAgents(await probeAgents(readMesosAccess({ ...settings, mesos })));
     const steps = [
+      ...(mesos === undefined
+        ? ["repeat this command with the daemon's --config FILE, to check that the Mesos agents require a login"]
+        : []),
       `install Regent ${version} on the hosts of the daemons and gateways`,
       'restart the daemons with it, standbys first; the containers keep running',
       'restart the gateways with it, one at a time',
@@ -36,7 +45,6 @@ export async function planUpgrade({ name, api }: Cluster, options: Options, outp
     });
     return { ...versions, strategy: 'manual', steps, notes: [], run: () => Promise.reject(error) };
   }
-  const { image } = readSettings(sourcesOf(options, process.env));
   const steps = image === undefined ? [] : describePlan(await planRollout(api, { image }));
   const notes = ['Only the active daemon was checked. Restart any standby or gateway that still runs another version.'];
   if (steps.length > 0)

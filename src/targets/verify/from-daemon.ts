@@ -11,7 +11,6 @@ export async function verifyFromDaemon(daemon: DaemonContext): Promise<Verificat
   const { settings, authority, etcd } = daemon;
   const pools = await readPools(infraEtcdFrom(settings.infraEtcd, settings)).catch(errorMessageOf);
   const canReadCalico = typeof pools !== 'string';
-  const mesos = settings.containerizer === 'mesos' ? 'the Mesos masters' : 'Mesos';
   const notChecked = [
     { id: 'C1', what: 'containers that Mesos does not know' },
     {
@@ -21,7 +20,7 @@ export async function verifyFromDaemon(daemon: DaemonContext): Promise<Verificat
         : `all of it; the daemon cannot read Calico's datastore: ${pools}`,
     },
     { id: 'C6', what: 'the health of the storage servers' },
-    { id: 'C9', what: `ports other than those of the infra etcd, ZooKeeper and ${mesos}` },
+    { id: 'C9', what: 'ports other than those of the infra etcd, ZooKeeper and Mesos' },
   ];
   const token = settings.logins === true ? daemon.accounts.operatorToken() : daemon.secrets.jupyterToken;
   await using view = await openSshView(settings, { authority, etcd, size: daemon.facts().size, token });

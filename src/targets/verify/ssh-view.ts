@@ -7,7 +7,7 @@ import { isTrialTask } from '../../domain/mesos/trial.ts';
 import { ConnectionPool } from '../../adapters/ssh/pool.ts';
 import { infraEtcdFrom } from '../../adapters/store/infra-etcd.ts';
 import type { ExecResult } from '../../ports/container-engine.ts';
-import { controlPlaneOf, type ControlPlaneSettings } from '../../provision/control-plane.ts';
+import { controlPlaneOf, forbiddenServices, type ControlPlaneSettings } from '../../provision/control-plane.ts';
 import { GatewayClient } from '../../adapters/gateway-client.ts';
 import { rootCommandTimeoutMs, type ClusterView } from '../../verify/cluster-view.ts';
 import type { Authority } from '../../adapters/ssh/authority.ts';
@@ -59,11 +59,8 @@ export async function openSshView(
       (await readEndpoints(infraEtcdFrom(settings.infraEtcd, settings))).filter(
         (endpoint) => (endpoint.cluster === settings.name && !isTrialTask(endpoint.taskId)) || endpoint.addresses.some(isOwn),
       ),
-    listeners: async () => {
-      const { findServices, neededPorts } = await controlPlaneOf(settings);
-      // Inside a container, a loopback address is the container itself.
-      return (await findServices()).filter(({ address, port }) => !neededPorts.includes(port) && !address.startsWith('127.'));
-    },
+    // Inside a container, a loopback address is the container itself.
+    listeners: async () => (await forbiddenServices(await controlPlaneOf(settings))).filter(({ address }) => !address.startsWith('127.')),
     async [Symbol.asyncDispose]() {
       connections.close();
       await outside.close();

@@ -1,4 +1,4 @@
-/** Completes the lines that `rig up` prints for a Mesos that is installed in a folder, and adds authentication. */
+/** Completes the lines that `rig up` prints for a Mesos that is installed in a folder, and adds authentication to the master. */
 import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
 import { globSync } from 'node:fs';
@@ -44,13 +44,12 @@ export function mesosCommands({ master, masterCommand, agents }: Infrastructure,
   const authentication = ['--authenticate_http_readonly', '--authenticate_http_readwrite'];
   const frameworks = ['--authenticate_http_frameworks', '--http_framework_authenticators=basic'];
   const executors = [`--launcher_dir=${launchers}`, `--executor_environment_variables=${JSON.stringify(libraries)}`];
-  const agentFlags = [...authentication, `--http_credentials=${credentials}`, ...executors];
   return {
     secretFiles: { [secretFile]: secret, [credentials]: JSON.stringify({ credentials: [{ principal: 'regent', secret }] }) },
     environment: { ...libraries, PATH: `${programs}:${path}`, MESOS_LOGGING_LEVEL: 'WARNING' },
     commands: {
       master: [...masterCommand, ...authentication, `--credentials=${credentials}`, ...frameworks, '--allocation_interval=250ms'],
-      ...Object.fromEntries(agents.map(({ command }, k) => [`agent${k + 1}`, [...command, ...agentFlags]])),
+      ...Object.fromEntries(agents.map(({ command }, k) => [`agent${k + 1}`, [...command, ...executors]])),
     },
     upOptions: ['--mesos', `http://${master}`, '--mesos-principal', 'regent', '--mesos-secret-file', secretFile],
   };

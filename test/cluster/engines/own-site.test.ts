@@ -145,12 +145,27 @@ describe("run on a site's own Mesos and Calico", { skip }, () => {
     await ops1.healthy(({ containers }) => containers.some((container) => container.containerId === containerId));
   });
 
+  test('beside an open agent, verify fails and no container starts, until that agent requires a login', async () => {
+    const status = await ops1.healthy();
+    const leader = containerWith(status, 'leader').agent as AgentName;
+    const { containerId } = containerWith(status, 'follower');
+    await site.startOpenAgent(leader, '--attributes=storage:/srv/regent', '--reconfiguration_policy=additive');
+    await site.agentsAreActive();
+    const { exitCode, stdout } = await ops1.run('verify');
+    assert.match(stdout, new RegExp(`the Mesos agent ${leader}, which requires no login`));
+    assert.equal(exitCode, 1);
+    site.killContainer(containerId ?? '');
+    await ops1.statusSays(new RegExp(`1 container waits: the Mesos agent ${leader} requires no login`));
+    await site.startAgent(leader, '--attributes=storage:/srv/regent', '--reconfiguration_policy=additive');
+    await ops1.healthy();
+    await ops1.must('verify');
+  });
+
   test('a new principal is refused beforehand, and repairs continue', async () => {
-    ops1.host.write('/srv/secret', 'secret');
-    ops1.configure(image, { 'mesos-principal': 'regent', 'mesos-secret-file': '/srv/secret' });
+    ops1.configure(image, { 'mesos-principal': 'other' });
     for (const [command, ...args] of [['doctor'], ['apply'], ['run', '--socket', '/srv/second.sock']] as const) {
       const { exitCode, stdout, stderr } = await ops1.run(command, ...args);
-      assert.match(stdout + stderr, /Mesos would refuse a daemon with the principal "regent"[^]*regent down/);
+      assert.match(stdout + stderr, /Mesos would refuse a daemon with the principal "other"[^]*regent down/);
       assert.notEqual(exitCode, 0);
     }
     ops1.configure(image);
@@ -158,7 +173,7 @@ describe("run on a site's own Mesos and Calico", { skip }, () => {
   });
 
   test('a master that demands a login is said to refuse the daemon', async () => {
-    site.host('master').write('/srv/logins', JSON.stringify({ credentials: [{ principal: 'regent', secret: 'secret' }] }));
+    site.host('master').write('/srv/logins', JSON.stringify({ credentials: [{ principal: 'regent', secret: 'another' }] }));
     await site.startMaster('--authenticate_http_frameworks', '--http_framework_authenticators=basic', '--credentials=/srv/logins');
     await ops1.statusSays(/Mesos refuses this daemon.*401/);
     await site.startMaster();

@@ -154,6 +154,20 @@ test('a container that died while no daemon was running is replaced under its ho
   second.stop();
 });
 
+test('no container starts on an offer with an obstacle, which is reported until another offer is usable', async () => {
+  const world = new FakeWorld();
+  world.obstacles = { agent1: 'it is open', agent2: 'it is open', agent3: 'it is silent' };
+  const daemon = world.startDaemon();
+  await world.until('the obstacle is named', () => world.decisions.some(({ code }) => code === 'mesos.agents_unsafe'));
+  assert.equal(daemon.getSnapshot().context.shortage, '3 containers wait: it is open; it is silent');
+  assert.deepEqual(world.launches, []);
+  delete world.obstacles['agent2'];
+  await world.until('the cluster forms', () => world.isWhole());
+  const { reports, shortage } = daemon.getSnapshot().context;
+  assert.deepEqual([shortage, ...Object.values(reports).map(({ hostname }) => hostname)], ['', 'agent2', 'agent2', 'agent2']);
+  daemon.stop();
+});
+
 test('a resource shortage is reported with figures, and the cluster forms once it ends', async () => {
   const world = new FakeWorld();
   world.cpusMillis = 100;

@@ -66,6 +66,8 @@ export class FakeWorld {
   commands = defaultCommands;
   agents = ['agent1', 'agent2', 'agent3'];
   cpusMillis = 4000;
+  /** Why an agent's offers are unusable, by agent. */
+  obstacles: Record<string, string> = {};
   /** Names of actor slots. Each entry makes one call of that slot fail. */
   readonly failures: string[] = [];
   /** The agents that are due for maintenance. `released` holds those whose inverse offer the daemon has accepted. */
@@ -342,6 +344,7 @@ export class FakeWorld {
         memMillis: 4_096_000,
         attributes: {},
         ...(this.leaving.includes(agentId) && { isLeaving: true }),
+        ...(agentId in this.obstacles && { obstacle: this.obstacles[agentId] ?? '' }),
       }));
       this.#toSession?.({ type: 'mesos.offers', offers });
     }, 5);

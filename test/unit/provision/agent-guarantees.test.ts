@@ -66,7 +66,7 @@ test('a finding lists the agents that it concerns, and an agent that refuses is 
   assert.deepEqual(await examine({ c: old, a: good, b: old, d: open }), [
     'warning agent-ipc-namespace b, c',
     'warning agent-processes b, c',
-    'warning agent-api d',
+    'error agent-api d',
   ]);
   assert.deepEqual(await examine({ a: good, b: await serve(t, {}, 401) }), ['skipped agent-flags flags not read from 1 of 2']);
 });

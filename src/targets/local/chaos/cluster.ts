@@ -12,7 +12,8 @@ import { staleLimitMs } from '../../../provision/storage.ts';
 import { injectNetworkFault } from './network-fault.ts';
 import { servicesFolder } from '../description.ts';
 import { Canary } from '../../../verify/listeners.ts';
-import { controlListeners } from './listeners.ts';
+import { readAgentLogin } from '../control-plane/agent-login.ts';
+import { controlListeners, openAgents } from './listeners.ts';
 import { partStates } from '../access/part-states.ts';
 import { serviceNames, servicePid } from '../host/services.ts';
 import { keyPath, readClusterFiles, socketPath } from '../access/cluster-files.ts';
@@ -47,7 +48,7 @@ export async function openChaosCluster(name: string): Promise<ChaosCluster> {
     settings['containerizer'] === 'mesos'
       ? createMesosContainers(
           cluster.agents.map(({ address }) => `${address}:5051`),
-          access,
+          { ...access, localLogin: readAgentLogin(cluster.runDir) },
         )
       : createDockerEngine(cluster.dockerHost);
   const outside = new GatewayClient(settings['listen'] ?? '', settings['tls-cert'], { baseUrl: settings['base-url'] ?? '/' });
@@ -78,7 +79,7 @@ export async function openChaosCluster(name: string): Promise<ChaosCluster> {
     agents: () => activeAgents(access),
     endpoints: () => calico.endpoints(),
     allocations: () => calico.allocations(cluster.network),
-    listeners: async () => [...(await controlListeners(cluster)), await canary.open()],
+    listeners: async () => [...(await controlListeners(cluster)), ...(await openAgents(cluster, access)), await canary.open()],
     async asRoot(address, command) {
       const { daemonKeys } = await readAuthority(name, store);
       const privateKeys = daemonKeys.map(({ privateKey }) => privateKey);

@@ -14,6 +14,7 @@ import {
 import { writeIfDifferent, writeExecutable } from '../../../util/files.ts';
 import { shellQuote } from '../../../util/shell.ts';
 import { agentFolders } from '../agents/agent-mounts.ts';
+import { agentLoginFile, createAgentLogin } from './agent-login.ts';
 import { clusterCgroup } from '../host/cgroups.ts';
 import type { LocalAgent, LocalCluster } from '../description.ts';
 import type { LocalSettings } from '../settings/settings.ts';
@@ -25,7 +26,7 @@ const pluginFolder = (cluster: LocalCluster): string => join(cluster.runDir, 'me
 export const mesosGroup = (agent: LocalAgent): string => `mesos-${agent.name}`;
 export const mesosCgroup = (cluster: LocalCluster, agent: LocalAgent): string => `${clusterCgroup(cluster.name)}/${mesosGroup(agent)}`;
 
-/** Links the image archive, and writes the mount script and the CNI wrappers. Idempotent. */
+/** Links the image archive, and writes the agents' login, the mount script and the CNI wrappers. Idempotent. */
 export function prepareForMesos(cluster: LocalCluster, settings: Pick<LocalSettings, 'imagePath' | 'imageTag' | 'nodeProgram'>): void {
   const images = imageFolder(cluster);
   mkdirSync(images, { recursive: true });
@@ -33,6 +34,7 @@ export function prepareForMesos(cluster: LocalCluster, settings: Pick<LocalSetti
   for (const other of readdirSync(images)) if (other !== archive) rmSync(join(images, other));
   if (!existsSync(join(images, archive))) symlinkSync(settings.imagePath, join(images, archive));
 
+  createAgentLogin(cluster.runDir);
   writeMounts(cluster);
   // Mesos passes only the CNI variables and PATH to plugins, so wrappers set the rest.
   const plugins = pluginFolder(cluster);
@@ -111,6 +113,9 @@ export function agentFlags(cluster: LocalCluster, agent: LocalAgent, master: str
     `--hostname=${agent.name}`,
     `--work_dir=${agent.workDir}`,
     '--runtime_dir=/run/mesos',
+    '--authenticate_http_readonly',
+    '--authenticate_http_readwrite',
+    `--http_credentials=${agentLoginFile(cluster.runDir)}`,
     `--attributes=storage:${agent.storageDir}`,
     `--resources=cpus:${cpus};mem:${memMib};disk:10000;ports:[31000-32000]`,
     ...containerizerFlags({

@@ -4,7 +4,8 @@ import { readSettings, requireSafeAddresses, type Settings } from '../../../doma
 import { replicated } from '../../../domain/settings/topics/infrastructure.ts';
 import { clusterPids } from '../host/cgroups.ts';
 import { bridgePortChecks, hostChecks, isRoot, needsRoot } from '../lifecycle/host-checks.ts';
-import { readDescription } from '../description.ts';
+import { readAgentLogin } from '../control-plane/agent-login.ts';
+import { clusterPaths, readDescription } from '../description.ts';
 import { chooseNotebookDir } from '../notebook-dir/choose.ts';
 import { limitationsOf, nestedMountWarnings, notebookDirWarnings } from '../notebook-dir/mount.ts';
 import { checkPool, masterPorts } from '../settings/settings.ts';
@@ -37,6 +38,7 @@ export async function examineLocalCluster(given: Settings, options: Options, out
     cgroupVersion: hostCgroupVersion(),
     hasExecutorWrapper: true,
     detectsContainerizer: true,
+    localLogin: readAgentLogin(clusterPaths(given.name).run),
   });
   const etcd = settings.image === undefined ? [] : [ownImageEtcd(settings.image)];
   const findings = [...(await runChecks(checks)), ...agents, ...etcd];

@@ -3,10 +3,13 @@ import { readMesosAccess } from '../../../adapters/mesos/access.ts';
 import { readNotifyConfig } from '../../../adapters/notify/destinations.ts';
 import { readOidcClient } from '../../../adapters/oidc-settings.ts';
 import { MachineError, UsageError, errorMessageOf } from '../../../domain/errors.ts';
+import { requireClosedAgents } from '../../../domain/mesos/open-agents.ts';
 import { metricsPorts } from '../../../domain/monitoring/metrics-ports.ts';
 import type { Settings } from '../../../domain/settings.ts';
+import { probeAgents } from '../../../provision/open-agents.ts';
 import { isPortFree } from '../../../util/ports.ts';
 import { TlsFiles } from '../../../util/tls-files.ts';
+import { restartAgentsFix } from '../control-plane/agent-login.ts';
 import { checkBackupSettings } from '../restore/start-checks.ts';
 import type { MergedSettings } from '../settings/merge-settings.ts';
 import { hasOwnCertificate } from './certificate.ts';
@@ -22,9 +25,11 @@ export async function checkGivenSettings(plan: MergedSettings): Promise<void> {
   await checkSettings(settings);
 }
 
-/** Checks the settings' files and the machine, and changes nothing. */
+/** Checks the settings' files, the running agents and the machine before an upgrade, and changes nothing. */
 export async function checkStart(settings: Settings): Promise<void> {
+  const { name, mesos } = settings;
   await checkSettings(settings);
+  if (mesos !== undefined) requireClosedAgents(await probeAgents(readMesosAccess({ ...settings, mesos })), restartAgentsFix(name));
   await checkMachine(settings);
 }
 

@@ -3,8 +3,11 @@ import type { MesosAccess } from '../../../adapters/mesos/access.ts';
 import { callOperator, agentsOf, type MesosAgent } from '../../../adapters/mesos/operator.ts';
 import { agentFlagsOf } from '../../../adapters/mesos-containerizer/agent.ts';
 import { MachineError, errorMessageOf } from '../../../domain/errors.ts';
+import { requireClosedAgents } from '../../../domain/mesos/open-agents.ts';
 import type { Containerizer } from '../../../domain/mesos/task-info.ts';
+import { probeAgents } from '../../../provision/open-agents.ts';
 import { poll } from '../../../util/wait.ts';
+import { readAgentLogin, restartAgentsFix } from '../control-plane/agent-login.ts';
 import type { LocalCluster } from '../description.ts';
 import { pollStartup } from '../host/service-logs.ts';
 
@@ -41,6 +44,7 @@ export async function findMaster(access: MesosAccess, withinMs = masterTimeoutMs
  * @param requested the configured containerizer; detected if `undefined`
  *
  * @throws {MachineError} if agents are missing, or Mesos has others, which lack the cluster's network and storage
+ * @throws {RegentError} `REGENT_OPEN_AGENTS` if an agent requires no login
  */
 export async function joinMesos(cluster: LocalCluster, access: MesosAccess, requested: Containerizer | undefined): Promise<Containerizer> {
   const mesos = access.masters;
@@ -54,9 +58,11 @@ export async function joinMesos(cluster: LocalCluster, access: MesosAccess, requ
         `then repeat this command. For agents on other hosts, use \`./regent run --config FILE\`.`,
     });
   }
+  requireClosedAgents(await probeAgents(access), restartAgentsFix(cluster.name));
   if (requested !== undefined) return requested;
   const [first] = cluster.agents;
-  return first === undefined ? 'docker' : containerizerOf(await agentFlagsOf(`${first.address}:5051`, access));
+  const localLogin = readAgentLogin(cluster.runDir);
+  return first === undefined ? 'docker' : containerizerOf(await agentFlagsOf(`${first.address}:5051`, { ...access, localLogin }));
 }
 
 /** The reason why the cluster cannot run on these agents; `null` if it can. */

@@ -13,6 +13,8 @@ import { runDeployment } from '../run-deployment.ts';
 import type { Environment, Session } from '../steps/session.ts';
 import type { Options } from '../../../config/options.ts';
 import { rememberDeployment } from '../access/cache.ts';
+import { askControlHost } from '../access/cluster.ts';
+import { serversOverSsh } from '../access/servers.ts';
 import { exitOnInterrupt } from '../../../util/interrupted.ts';
 import { Progress, type Output } from '../../../util/output.ts';
 import { kernelWaitOf } from '../../operations/kernel-wait.ts';
@@ -22,6 +24,7 @@ import { saveAuthority } from './authority.ts';
 import { requireDeployable, type ClusterFile } from './cluster-file.ts';
 import { withServers } from './connect.ts';
 import { usedNetworks } from '../plan/checks.ts';
+import { checkSiteAgents } from './site-agents.ts';
 import { resolveTarget } from './target.ts';
 import { workloadOf } from './workload.ts';
 import type { KeptSettings } from './kept-settings.ts';
@@ -77,6 +80,11 @@ export function converge(file: ClusterFile, options: Options, output: Output, re
         const known = { record, onHosts, secrets: { ...backup?.files, ...fleet.secrets }, restored: backup };
         const used = fleet.listed.flatMap(({ facts }) => usedNetworks(facts));
         const target = await resolveTarget({ ...known, usedNetworks: used, file, prefersLocalImage, warn, onDetail: environment.onDetail });
+        if (record?.state === 'running') {
+          const { name, hosts } = record.deployment;
+          const route = { ...file.settings, hosts: hosts.map(({ ssh }) => ssh), known: undefined };
+          await checkSiteAgents(record.deployment, target.deployment, () => askControlHost(serversOverSsh(name, route), 'agents'), warn);
+        }
         const secrets = { ...target.secrets, ...(backup && { 'key-file': backup.keyFile }) };
         const plan = await makePlan(fleet, { ...target, secrets }, parts, environment.paths);
         onShare(await examineShare(plan, options['skipShareTest'] === true));

@@ -29,6 +29,8 @@ export class Regent {
     const manual = {
       name: 'site',
       mesos: mesosUrl,
+      'mesos-principal': 'regent',
+      'mesos-secret-file': '/srv/secret',
       containerizer: 'mesos',
       image,
       network: 'calico',
@@ -37,6 +39,7 @@ export class Regent {
       'key-file': '/srv/key',
       listen: '127.0.0.1:8888',
     };
+    this.host.write('/srv/secret', 'secret');
     this.host.write('/srv/regent.yaml', stringify({ ...manual, ...changes }));
   }
 

@@ -92,6 +92,13 @@ export class OwnSite implements AsyncDisposable {
 
   /** Starts or restarts an agent. */
   startAgent(name: AgentName, ...flags: readonly string[]): Promise<Service> {
+    this.host(name).write('/srv/logins', JSON.stringify({ credentials: [{ principal: 'regent', secret: 'secret' }] }));
+    const authentication = ['--authenticate_http_readonly', '--authenticate_http_readwrite', '--http_credentials=/srv/logins'];
+    return this.startOpenAgent(name, ...authentication, ...flags);
+  }
+
+  /** The same without HTTP authentication, which is Mesos' default. */
+  startOpenAgent(name: AgentName, ...flags: readonly string[]): Promise<Service> {
     return this.#startMesos(name, 'mesos-agent', [
       `--master=${mesosUrl}`,
       '--resources=cpus:2;mem:4096;disk:8192',

@@ -12,11 +12,12 @@ import { createOutput } from '../../../../src/util/output.ts';
 import { planUpgrade } from '../../../../src/targets/external/upgrade.ts';
 import { version } from '../../../../src/util/installation.ts';
 import { findCluster } from '../../../../src/targets/find-target.ts';
+import { startAgents } from '../../../support/mesos-agents.ts';
 
-async function planAgainst(context: TestContext, daemonVersion: string | undefined, image: string, isLocal = false) {
+async function planAgainst(context: TestContext, daemonVersion: string | undefined, image: string, isLocal = false, site = {}) {
   const folder = mkdtempSync(join(tmpdir(), 'regent-upgrade-'));
   const [socket, config] = [join(folder, 'daemon.sock'), join(folder, 'regent.yaml')];
-  writeFileSync(config, JSON.stringify({ socket, image }));
+  writeFileSync(config, JSON.stringify({ socket, image, ...site }));
   const changes: unknown[] = [];
   const server = createServer((request, response) => {
     const reply = (body: object): void => void response.end(JSON.stringify(body));
@@ -44,6 +45,21 @@ test('with an older daemon, the manual steps are named and no container is repla
     await assert.rejects(async () => plan.run?.(), { code: 'REGENT_MANUAL_UPGRADE' });
     assert.deepEqual(changes, []);
   }
+});
+
+test('an agent on which the new daemon could repair nothing is named before any step', async (context) => {
+  const { mesos, kinds } = await startAgents(context, { a: 'closed', b: 'open' });
+  const plan = (containerizer: string) => planAgainst(context, '0.8.0', 'node:new', false, { mesos, containerizer });
+  await assert.rejects(plan('mesos'), { code: 'REGENT_OPEN_AGENTS', message: /agent b requires no login/, next: /--http_credentials/ });
+  assert.equal((await plan('docker')).plan.strategy, 'manual');
+  Object.assign(kinds, { a: 'silent', b: 'silent' });
+  await assert.rejects(plan('mesos'), { code: 'REGENT_OPEN_AGENTS', message: /agents a, b do not respond/ });
+  Object.assign(kinds, { b: 'closed' });
+  assert.equal((await plan('mesos')).plan.strategy, 'manual');
+});
+
+test("without the daemon's settings, the first step is to check the agents", async (context) => {
+  assert.match((await planAgainst(context, '0.8.0', 'node:new')).plan.steps[0] ?? '', /--config.*agents/);
 });
 
 test("with a current daemon, the file's image is rolled out if it differs", async (context) => {

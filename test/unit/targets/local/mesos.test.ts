@@ -1,9 +1,12 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
-import { chmodSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { chmodSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
+import { agentFlagsOf, type AgentLogin } from '../../../../src/adapters/mesos-containerizer/agent.ts';
+import { readAgentLogin } from '../../../../src/targets/local/control-plane/agent-login.ts';
+import { startAgents } from '../../../support/mesos-agents.ts';
 import { createLimitableCgroup } from '../../../../src/targets/local/host/cgroups.ts';
 import { agentCommand, agentFlags, masterCommand, prepareForMesos, shellLine } from '../../../../src/targets/local/control-plane/mesos.ts';
 import { planCluster, type LocalSettings } from '../../../../src/targets/local/settings/settings.ts';
@@ -47,6 +50,15 @@ describe('the command line of an external Mesos agent', () => {
       assert.ok(isolators.includes(isolator), isolator);
     for (const flag of ['docker_registry', 'network_cni_config_dir', 'network_cni_plugins_dir'])
       assert.ok(flags.get(flag)?.startsWith(cluster.runDir), flag);
+  });
+
+  test('it demands a login for both realms of its API', () => {
+    const cluster = plan();
+    for (const agent of cluster.agents) {
+      const flags = flagsOf(agentFlags(cluster, agent, 'm:5050', resources));
+      for (const realm of ['readonly', 'readwrite']) assert.equal(flags.get(`authenticate_http_${realm}`), '', realm);
+      assert.ok(flags.get('http_credentials')?.startsWith(`${cluster.runDir}/`));
+    }
   });
 
   test("agents share no folders, and containers are in the cluster's cgroup, so that `down` finds them", () => {
@@ -105,6 +117,22 @@ describe('the preparation for an external Mesos', () => {
     });
     assert.equal(output, '/the/node\n1\n');
     rmSync(folder, { recursive: true });
+  });
+
+  test("the agents' login is private, stays the same, and is tried when an agent refuses the masters' one", async (t) => {
+    const { folder, cluster } = prepared();
+    t.after(() => rmSync(folder, { recursive: true }));
+    const prepare = (): void => prepareForMesos(cluster, { imageTag: 'a:b', imagePath: join(folder, 'image.tar'), nodeProgram: 'node' });
+    prepare();
+    const file = flagsOf(agentFlags(cluster, cluster.agents[0] ?? assert.fail(), 'm:5050', resources)).get('http_credentials') ?? '';
+    assert.equal(statSync(file).mode & 0o777, 0o600);
+    const [{ principal, secret }] = (JSON.parse(readFileSync(file, 'utf8')) as { credentials: [AgentLogin] }).credentials;
+    const agent = `127.0.0.1:${(await startAgents(t, { a: 'closed' }, `${principal}:${secret}`)).ports['a']}`;
+    prepare();
+    for (const access of [{}, { principal: 'own', secret: 'own' }, { masters: 'https://proxy', principal: 'own', secret: 'own' }]) {
+      await assert.rejects(agentFlagsOf(agent, access));
+      assert.deepEqual(await agentFlagsOf(agent, { ...access, localLogin: readAgentLogin(folder) }), { containerizers: 'mesos' });
+    }
   });
 
   test("the launcher wrapper omits the sysrq-trigger mount, and passes everything else to Mesos' launcher", () => {
