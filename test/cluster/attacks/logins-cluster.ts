@@ -52,7 +52,11 @@ export function loginTests(): void {
     await assertKernelOutlivesSession(
       page,
       () => regent('rotate', '--login-key'),
-      (tab) => tab.getByRole('link', { name: 'Log in with single sign-on' }).click(),
+      async (tab) => {
+        await tab.getByRole('link', { name: 'Log in with single sign-on' }).click();
+        // The provider knows the user, but asks again before it grants offline access.
+        await tab.getByRole('button', { name: 'Continue' }).click();
+      },
     );
     const { containers, leader } = await healthy();
     const killed = containers.find(({ taskId }) => taskId === leader)?.containerId ?? assert.fail();
