@@ -16,7 +16,7 @@ from pathlib import Path
 
 import linux
 import worker
-from views import Folder, unmount_views
+from views import Folder, revoke_writes, unmount_views
 
 TICK_S, RETRY_S, UNRESPONSIVE_S, DISCONNECT_S = 0.25, 2, 5, 30
 # Any process can wait briefly while it exits.
@@ -189,6 +189,8 @@ def main() -> None:
                 if keeper.folder in folders:
                     keeper.tick()
                 else:
+                    if keeper.folder["isWritable"]:
+                        revoke_writes(tree, keeper.folder["path"])
                     keeper.stop()
             keepers = [next((each for each in keepers if each.folder == one), None) or _add(one, tree, roots[0]) for one in folders]
             _publish(tree, keepers)

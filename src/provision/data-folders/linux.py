@@ -5,6 +5,7 @@ import os
 import re
 import signal
 import struct
+from contextlib import suppress
 from pathlib import Path
 from typing import NamedTuple
 
@@ -56,6 +57,21 @@ def clone(folder: int, flags: int, *, cleared: int = 0, namespace: int = 0) -> i
 def attach(mount: int, target: str) -> None:
     call("syscall", MOVE_MOUNT, mount, "", AT_FDCWD, target, MOVE_MOUNT_F_EMPTY_PATH)
     os.close(mount)
+
+
+def make_read_only(process: str, path: str) -> None:
+    """Tries to make the mounts at and below `path` read-only in the mount namespace of a process."""
+    if (child := os.fork()) == 0:
+        try:
+            mount = os.open(f"{process}/root{path}", os.O_PATH)
+            call("setns", os.open(f"{process}/ns/mnt", os.O_RDONLY), CLONE_NEWNS)
+            attributes = struct.pack("=4Q", RDONLY, 0, 0, 0)
+            call("syscall", MOUNT_SETATTR, mount, "", AT_EMPTY_PATH | AT_RECURSIVE, attributes, len(attributes))
+        finally:
+            os._exit(0)
+    # If SIGCHLD is ignored, this raises once the child has exited.
+    with suppress(ChildProcessError):
+        os.waitpid(child, 0)
 
 
 def die_with_parent() -> None:

@@ -1,15 +1,21 @@
 """
 Mounts the containers' view of a data folder. A plain bind mount would give them the host's uid 1000, and every socket in the folder.
 
-A folder on a local disk gets an idmapped mount, which shares the host's locks and page cache. Any other gets a relay: bindfs, which runs as
-the folder's account. Aborting a relay frees the processes that wait for a hung file system. A socket in a relay is a different inode,
-without a listener, so a writable folder also gets one if the host has a socket in it.
+A folder on a local disk gets an idmapped mount, which shares the host's locks and page cache. It maps only the folder's account, because a
+container's root can read and change the files of every mapped id, and create setuid programs for it. The kernel refuses to change or delete
+a file that has an unmapped id, so this suits a writable folder only if it is private to that account.
+
+Any other folder gets a relay: bindfs, which runs as the folder's account. Aborting a relay frees the processes that wait for a hung file
+system. A socket in a relay is a different inode, without a listener, so a writable folder also gets one if the host has a socket in it.
 """
 
+import grp
 import os
+import pwd
 import re
 import resource
 import shutil
+import stat
 import subprocess
 from contextlib import suppress
 from itertools import pairwise
@@ -37,8 +43,25 @@ def mount_view(folder: Folder, source: int, types: list[str], target: str) -> su
     if all(map(LOCAL_TYPES.fullmatch, types)) and not exposes_socket(folder):
         # Which file systems have idmapped mounts depends on the kernel.
         with suppress(OSError):
-            return _mount_idmapped(folder, source, target)
+            if not folder["isWritable"] or all(_is_private(folder, path) for path in (folder["path"], *folder["submounts"])):
+                return _mount_idmapped(folder, source, target)
     return _mount_relay(folder, source, target)
+
+
+def _is_private(folder: Folder, path: str) -> bool:
+    """Returns whether only the folder's account creates files at this path, and gives them both of its ids."""
+    status = os.stat(path)
+    has_acl = any(name.startswith("system.posix_acl_") for name in os.listxattr(path))
+    if (status.st_uid, status.st_gid) != (folder["uid"], folder["gid"]) or status.st_mode & stat.S_IWOTH or has_acl:
+        return False
+    try:
+        user, group = pwd.getpwuid(status.st_uid), grp.getgrgid(status.st_gid)
+    except KeyError:
+        keeps_group, is_personal_group = True, status.st_uid == status.st_gid
+    else:
+        keeps_group = user.pw_gid == status.st_gid or bool(status.st_mode & stat.S_ISGID)
+        is_personal_group = group.gr_name == user.pw_name and set(group.gr_mem) <= {user.pw_name}
+    return keeps_group and (is_personal_group or not status.st_mode & stat.S_IWGRP)
 
 
 def exposes_socket(folder: Folder) -> bool:
@@ -51,9 +74,9 @@ def exposes_socket(folder: Folder) -> bool:
 
 def _mount_idmapped(folder: Folder, source: int, target: str) -> None:
     if folder["isWritable"]:
-        # The kernel refuses to write to a file that has an unmapped id.
-        return linux.attach(linux.clone(source, linux.IDMAP, namespace=_account_namespace(folder)), target)
-    # This maps the user or the group, but never both: the kernel also refuses to connect to a socket that has an unmapped id.
+        namespace = linux.user_namespace(f"{folder['uid']} {CONTAINER_ID} 1", f"{folder['gid']} {CONTAINER_ID} 1")
+        return linux.attach(linux.clone(source, linux.IDMAP, namespace=namespace), target)
+    # This maps the user or the group, but never both: the kernel refuses to connect to a socket that has an unmapped id.
     unused = f"{ID_COUNT - 1} {ID_COUNT - 1} 1"
     is_group = folder["uid"] == ANONYMOUS_ID
     maps = (unused, f"{folder['gid']} {CONTAINER_ID} 1") if is_group else (f"{folder['uid']} {CONTAINER_ID} 1", unused)
@@ -67,10 +90,6 @@ def _swapping_map(own: int) -> str:
     return "".join(f"{start} {swapped.get(start, start)} {end - start}\n" for start, end in pairwise(starts))
 
 
-def _account_namespace(folder: Folder) -> int:
-    return linux.user_namespace(_swapping_map(folder["uid"]), _swapping_map(folder["gid"]))
-
-
 def _mount_relay(folder: Folder, source: int, target: str) -> subprocess.Popen[bytes]:
     if (bindfs := shutil.which("bindfs")) is None:
         raise OSError(0, "the package bindfs is not installed")
@@ -78,7 +97,7 @@ def _mount_relay(folder: Folder, source: int, target: str) -> subprocess.Popen[b
     read_only = 0 if folder["isWritable"] else linux.RDONLY
     # bindfs works with paths, so it would leave the folder if a subfolder were replaced by a link.
     tree = linux.clone(source, read_only | linux.NOSYMFOLLOW)
-    namespace = _account_namespace(folder)
+    namespace = linux.user_namespace(_swapping_map(folder["uid"]), _swapping_map(folder["gid"]))
     arguments = ["-f", "--multithreaded", "-oauto_cache" + (",big_writes" if is_libfuse_2 else "")]
     if not read_only:
         # A program that has got a lock must read what its last holder has written.
@@ -122,6 +141,28 @@ def _confine_relay(tree: int, namespace: int) -> None:
     linux.call("prctl", linux.PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0)
     locks.refuse_unsupported()
     linux.die_with_parent()
+
+
+def revoke_writes(tree: str, path: str) -> None:
+    """
+    Makes each direct view of the folder at `path` read-only, because a process that is in it keeps it after the unmount. Every mount
+    namespace has its own copy. The kernel refuses this for a copy in which a file is open for writing.
+    """
+    top = os.stat(tree)
+    visited: set[str] = set()
+    for process in Path("/proc").glob("[0-9]*"):
+        with suppress(OSError):
+            if (namespace := os.readlink(process / "ns/mnt")) in visited:
+                continue
+            mounts = {mount.id: mount for mount in linux.mounts(str(process))}
+            for view in mounts.values():
+                root = mounts.get(view.parent_id)
+                if root is None or view.path != root.path + path or not LOCAL_TYPES.fullmatch(view.type):
+                    continue
+                # Another cluster may show the same folder.
+                if root.path.endswith("/data") and os.path.samestat(top, os.stat(f"{process}/root{root.path}")):
+                    linux.make_read_only(str(process), view.path)
+                    visited.add(namespace)
 
 
 def unmount_views(top: str) -> None:

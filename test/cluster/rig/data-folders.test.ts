@@ -95,6 +95,7 @@ test("the folder's account applies, and never the host's uid 1000 or root", asyn
   assert.equal(await asUser('echo $(grep -ls x */*)'), `${readable}\n`);
   assert.notEqual(mounts().find(({ path }) => path === view('roots'))?.type, 'fuse.regent-data');
   await assert.rejects(asUser('echo y > roots/all'), /Read-only/);
+  await assert.rejects(sh(`cat ${view('out/0:0')}`), /Permission denied/);
   for (const ids of ['0:0', '1000:1000']) await assert.rejects(asUser(`echo y > out/${ids}`), /Permission denied/);
   await asUser('echo new > out/new; mkdir out/sub; mv out/new out/sub; ln -s sub/new out/link; cat out/link');
   assert.equal(await sh('stat -c %u:%g out/sub/new; cat out/link'), '41234:41235\nnew\n');
@@ -104,6 +105,48 @@ test("the folder's account applies, and never the host's uid 1000 or root", asyn
   await show('out');
   await assert.rejects(asUser('mkdir out/other'), /Read-only/);
   await assert.rejects(asUser('ls roots'), /Permission denied/);
+});
+
+test("on a local disk, a container's root neither opens another account's file nor creates one", ci, async () => {
+  await sh(`mkdir out; chown 41234:41234 out; cd out; touch own; chown 41234:41234 own
+    for ids in 0:0 0:41234 41236:41234; do echo x > $ids; chown $ids $ids; chmod 600 $ids; done`);
+  await show('out:rw');
+  assert.notEqual(mounts().find(({ path }) => path === view('out'))?.type, 'fuse.regent-data');
+  for (const ids of ['0:0', '0:41234', '41236:41234'])
+    for (const action of ['cat', 'chmod 4777', 'chown 0:0']) await assert.rejects(sh(`${action} ${view(`out/${ids}`)}`), action);
+  for (const ids of ['0', ':0', '41236', ':41236']) await assert.rejects(sh(`chown ${ids} ${view('out/own')}`), ids);
+  await sh(`touch ${view('out/new')} || true`);
+  assert.equal(await sh('find out -name new -o -name own | xargs stat -c %u:%g | uniq'), '41234:41234\n');
+});
+
+test("in a team's writable folder, notebooks change the members' files, and root has no more than the team", async () => {
+  await sh(`mkdir team roots; chown 41234:41235 team; chown 0:41235 roots; chmod 2770 team roots
+    for each in team roots; do (cd $each; mkdir -m 2770 sub; touch sub/file private; chmod 660 sub/file; chmod 600 private
+      chown -R 41236 sub private); done`);
+  await show('team:rw', 'roots:rw');
+  for (const folder of ['team', 'roots']) {
+    await asUser(`cd ${folder}/sub; echo y > file; touch new; rm file`);
+    await assert.rejects(sh(`cat ${view(`${folder}/private`)}`), /Permission denied/);
+    await assert.rejects(sh(`chown 0 ${view(`${folder}/sub/new`)}`), /not permitted/);
+  }
+});
+
+test('a process that is in a folder cannot write there once the folder is read-only or removed', ci, async () => {
+  await sh('mkdir a b; chown 41234:41234 a b');
+  await show('a:rw', 'b:rw');
+  const writers = ['a', 'b'].map((folder) => {
+    const script = `cd ${view(folder)}; touch before; echo ready; read line; touch after`;
+    const user = ['setpriv', '--reuid=1000', '--regid=1000', '--clear-groups'];
+    return spawn('unshare', ['--mount', '--propagation=slave', ...user, 'sh', '-ec', script]);
+  });
+  try {
+    await Promise.all(writers.map(({ stdout }) => once(stdout, 'data')));
+    await show('a');
+  } finally {
+    for (const { stdin } of writers) stdin.end('\n');
+    await Promise.all(writers.map((writer) => once(writer, 'exit')));
+  }
+  assert.equal(await sh('touch b/host; echo a/* b/*'), 'a/before b/before b/host\n');
 });
 
 test("on a network mount, not even a container's root has more than the folder's account", async () => {
@@ -124,6 +167,15 @@ test('no socket can be reached, although the same user reaches it on the host', 
     await asUser(connect, work);
     await assert.rejects(asUser(connect), /PermissionError|ConnectionRefusedError/);
   }
+});
+
+test("another account's socket cannot be reached in a writable folder, even if Regent does not detect it", ci, async () => {
+  await sh('mkdir rw; chown 41234:41234 rw; ln -s rw link');
+  await using _server = createServer((socket) => socket.destroy()).listen({ path: join(work, 'link/socket'), writableAll: true });
+  await show('rw:rw');
+  const connect = python('import socket; socket.socket(socket.AF_UNIX).connect("rw/socket")');
+  await asUser(connect, work);
+  await assert.rejects(asUser(connect), /PermissionError/);
 });
 
 test('a socket that appears later in a writable folder becomes unreachable', async () => {
