@@ -427,13 +427,17 @@ KILLED = "background work was killed, because it had not ended 2 s after the las
 IMPORTS = """import asyncio, concurrent.futures as f, logging, multiprocessing.pool, os, subprocess, sys, threading, time
 def fail(*_): raise KeyError("a")
 async def fail_later(): fail()"""
-# Each source with its reason. The first three are the ones that CI runs.
+# Each source with its reason. The first four are the ones that CI runs.
 FAILURES = {
     "threading.Thread(target=fail).start()": "a thread failed: KeyError: 'a'",
     "!{sys.executable} load.py": "a script failed: ValueError: no data",
     "subprocess.Popen(['sleep', '999'])": f"{KILLED} sleep",
+    "!{sys.executable} load.py 2>&1 | tee log": "a script failed: ValueError: no data",
     "%%capture\nthread = threading.Thread(target=fail, daemon=True); thread.start(); thread.join()": "a thread failed: KeyError: 'a'",
     "%%capture\n!{sys.executable} -c 'print(1'": "a script failed: SyntaxError: '(' was never closed",
+    "!{sys.executable} load.py | cat && echo done": "a script failed: ValueError: no data",
+    "!{sys.executable} load.py; echo done": "a script failed: ValueError: no data",
+    "!{sys.executable} load.py >log 2>&1": "a script failed: it exited with status 1, and its errors were redirected",
     "!{sys.executable} -m absent": "a script failed: No module named absent",
     "f.ThreadPoolExecutor().map(fail, [1, 2])": "a background task failed: KeyError: 'a'",
     "pool = multiprocessing.pool.ThreadPool(1); pool.apply_async(fail)": "a background task failed: KeyError: 'a'",
@@ -447,7 +451,13 @@ FAILURES = {
 }
 
 
-@pytest.mark.parametrize("source", [pytest.param(each, marks=[] if k < 3 else pytest.mark.slow) for k, each in enumerate(FAILURES)])
+@pytest.fixture
+def bash(monkeypatch):
+    monkeypatch.setenv("SHELL", "/bin/bash")
+
+
+@pytest.mark.usefixtures("bash")
+@pytest.mark.parametrize("source", [pytest.param(each, marks=[] if k < 4 else pytest.mark.slow) for k, each in enumerate(FAILURES)])
 def test_background_work_that_fails_or_is_killed_fails_the_run(run, root, short_wait, source):
     (root / "a/load.py").write_text("raise ValueError('no data')")
     outcome = run(IMPORTS, source, "pass")
@@ -508,6 +518,21 @@ def test_handled_errors_and_the_idle_workers_of_packages_fail_nothing(run, root,
         "cell 2: a shell command printed an exception: ZeroDivisionError: division by zero",
         f"cell 3: {KILLED} worker",
     ]
+
+
+@pytest.mark.usefixtures("bash")
+def test_a_pipeline_keeps_its_status_and_a_handled_error_in_it_fails_nothing(run, root):
+    (root / "a/logs.py").write_text("import logging\ntry: 1 / 0\nexcept Exception: logging.exception('retrying')")
+    (root / "a/load.py").write_text("raise ValueError('no data')")
+    outcome = run(
+        "import sys\n!{sys.executable} logs.py 2>&1 | tee log; yes | head -1",
+        "!{sys.executable} load.py || echo handled; if {sys.executable} load.py; then :; fi",
+        "!{sys.executable} load.py 2>/dev/null || true",
+        "pass",
+        "!false | true && echo a b && echo $_ >seen; (exit 3) | true; echo $PIPESTATUS >>seen; exit 4\nassert _exit_code == 4",
+    )
+    assert outcome["status"] == "succeeded", outcome
+    assert (root / "a/seen").read_text() == "b\n3\n"
 
 
 @pytest.mark.slow

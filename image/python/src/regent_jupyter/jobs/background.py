@@ -12,8 +12,10 @@ import multiprocessing.pool
 import multiprocessing.process
 import os
 import re
+import shlex
 import subprocess
 import sys
+import tempfile
 import threading
 import time
 from collections import deque
@@ -36,6 +38,11 @@ SCRIPT_ERROR = re.compile(
     r"(?:Traceback \(most recent call last\):|  File .*, line \d+)\r\n(?:(?: .*|\r)\n)+(.+)"
     r"|python[\d.]*: ((?:can't open file|No module named) .+)"
 )
+# In a pipeline or a list, the shell returns only the last status. These traps of Bash note an unhandled failure before that. `pipefail`
+# would change what the command does. Python exits with 1 after an exception, and with 2 if it finds no script.
+COMPOUND = re.compile(r"[|;\n]")
+TRAPS = {"DEBUG EXIT": '" ${PIPESTATUS[*]}" == *" "[12]" "*', "ERR": "$BASH_COMMAND == *python*"}
+REDIRECTED_SCRIPT = re.compile(r"\s*\S*python[\d.]*\s(?!.*(?:[|;\n]|&&)).*[2&]>")
 COLORS = re.compile(r"\x1b\[[\d;]*m")
 MAX_PRINTED_CHARACTERS = 1 << 16
 
@@ -245,13 +252,25 @@ def _watch_shell_commands() -> None:
     module: Any = sys.modules["ipykernel.zmqshell"]
     system = module.system
 
+    def run(command: str) -> tuple[Any, bool]:
+        """Returns the exit status, and whether any part of the command has failed."""
+        if not (COMPOUND.search(command) and os.environ.get("SHELL", "").endswith("bash")):
+            return (status := system(command)), bool(status)
+        with tempfile.NamedTemporaryFile() as mark:
+            actions = {events: f'[[ {test} ]] && echo >{shlex.quote(mark.name)}' for events, test in TRAPS.items()}
+            status = system("".join(f"trap {shlex.quote(action)} {events}; " for events, action in actions.items()) + command)
+            return status, bool(status or mark.read(1))
+
     def record(command: str) -> Any:
         recorder: Any = _Recorder(sys.stdout)
         with redirect_stdout(recorder):
-            status = system(command)
-        for error in SCRIPT_ERROR.findall(COLORS.sub("", recorder.text))[-1:]:
-            kind = "script" if status else "traceback"
-            _failures.setdefault((kind, _request()), Problem(kind, "".join(error), _request(), bool(status)))
+            status, has_failed = run(command)
+        errors = ["".join(error) for error in SCRIPT_ERROR.findall(COLORS.sub("", recorder.text))]
+        if not errors and status in (1, 2) and REDIRECTED_SCRIPT.match(command):
+            errors = [f"it exited with status {status}, and its errors were redirected"]
+        for error in errors[-1:]:
+            kind = "script" if has_failed else "traceback"
+            _failures.setdefault((kind, _request()), Problem(kind, error, _request(), has_failed))
         return status
 
     module.system = record
