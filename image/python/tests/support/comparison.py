@@ -20,7 +20,7 @@ from typing import NamedTuple
 
 import pytest
 from jupyter_server.services.contents.largefilemanager import AsyncLargeFileManager
-from support.file_trees import TEAM, describe, who_may_use
+from support.file_trees import ME, TEAM, describe, who_may_use
 from support.permissions import privileged, unprivileged
 from support.share import new_notary, other_file_system, redirect_state
 from support.steps import Killed, at_each_step
@@ -39,6 +39,8 @@ class Operation(NamedTuple):
     run: Callable
     # The new name, for a rename.
     target: str | None = None
+    # For a restore under another name, the file whose restrictions also apply.
+    original: str | None = None
 
 
 class Fault(NamedTuple):
@@ -134,9 +136,11 @@ class Comparison(ExitStack):
         is_writable = content is not None and target == version.path and os.path.isfile(target) and os.access(target, os.R_OK | os.W_OK)
         # A deletion that was moved to the trash may be one that this user cannot read.
         must_succeed = version.blob and (is_free or is_writable) and not fault
-        status, steps = self.apply(
-            Operation("restore", target, lambda ours: ours.restore_version(version.path, str(version.id), target)), fault
-        )
+        with privileged():
+            is_restricted = os.path.exists(version.path) and not os.stat(version.path).st_mode & stat.S_IROTH
+        operation = Operation("restore", target, lambda ours: ours.restore_version(version.path, str(version.id), target))
+        has_original = is_restricted and version.blob and not version.deletion
+        status, steps = self.apply(operation._replace(original=version.path if has_original else None), fault)
         assert not (must_succeed and status), f"the restore was refused with {status}"
         if status is None and content is not None:
             with privileged():
@@ -190,6 +194,9 @@ class Comparison(ExitStack):
             below = [path for path in tree if f"{path}/".startswith(f"{operation.path}/")]
             is_protected = not all(os.access(path, os.R_OK | os.W_OK) for path in below if not os.path.islink(path))
             return is_protected or os.path.islink(operation.path) or any(tree[path].mode.endswith("t") for path in below)
+        # The copy of a restricted file is restricted too.
+        if operation.kind == "copy" and os.path.isfile(operation.path) and not os.stat(operation.path).st_mode & stat.S_IROTH:
+            return True
         # A large notebook is copied byte by byte, also if it is invalid.
         is_large = os.path.isfile(operation.path) and os.path.getsize(operation.path) > MAX_SMALL
         return operation.kind == "copy" and operation.path.endswith(".ipynb") and is_large
@@ -284,7 +291,11 @@ class Comparison(ExitStack):
         for path, content in files_in(after).items():
             if path not in before and (operation.kind == "restore" or "-before-" in path) and content not in self._foreign:
                 is_private_copy = "-before-" in path and after[path].mode == "-rw-------"
-                assert is_private_copy or who_may_use(path) in self._access[content], f"{path} has returned with other access"
+                if operation.original and "-before-" not in path:
+                    assert not os.stat(path).st_mode & 0o077 & ~os.stat(operation.original).st_mode, f"{path} is more open than its file"
+                    assert ME != 0 or any(who_may_use(path) <= each for each in self._access[content]), f"{path} has gained access"
+                else:
+                    assert is_private_copy or who_may_use(path) in self._access[content], f"{path} has returned with other access"
 
 
 def _destroys(name, args, path):

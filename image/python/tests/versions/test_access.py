@@ -69,6 +69,27 @@ def test_restoring_a_file_does_not_open_its_deleted_folder_to_others(world, is_d
     assert os.stat("d").st_mode & 0o777 == mode
 
 
+@pytest.mark.parametrize("size", [20, MAX_KEPT])
+@pytest.mark.parametrize(("mode", "group"), [(0o600, TEAM), (0o640, TEAM), (0o440, OTHER_TEAM)])
+def test_the_duplicate_of_a_restricted_file_is_restricted_and_writable(world, size, mode, group):
+    Path("d/a").write_bytes(world.new_content(size))
+    set_access("d/a", mode, gid=group)
+    set_access("d", 0o755, guest=5)
+    world.wait(world.ours.copy("d/a"))
+    assert os.stat("d/a-Copy1").st_mode & 0o607 == 0o600
+    assert ME != 0 or who_may_use("d/a-Copy1") == who_may_use("d/a")
+
+
+@pytest.mark.parametrize(("former", "current", "expected"), [(0o644, 0o600, 0o600), (0o664, 0o640, 0o640), (0o600, 0o644, 0o600)])
+def test_a_version_under_another_name_is_as_restricted_as_it_was_and_as_its_file_is(world, former, current, expected):
+    os.chmod("d/a", former)
+    for content in (b"second", b"third"):
+        world.apply(comparison.save("d/a", content))
+    os.chmod("d/a", current)
+    world.restore(world.versions("d/a")[1], "d/b")
+    assert (Path("d/b").read_bytes(), os.stat("d/b").st_mode & 0o777) == (b"second", expected)
+
+
 def test_a_link_cannot_be_renamed_over_its_own_target(world):
     os.symlink("a", "d/link")
     assert world.apply(comparison.rename("d/link", "d/a"))[0] == 409

@@ -139,6 +139,21 @@ def grant(file: File, access: Access) -> None:
         grant_exactly(file, status, Access(mode | reduce(and_, users.values(), group) << 3 | reduce(and_, named, other)))
 
 
+def access_for_copy(original: str) -> Access | None:
+    """Returns the access for the user's copy of a restricted file, and None for a file that everyone may read."""
+    access = access_of(original)
+    return None if access.mode & stat.S_IROTH else access._replace(mode=access.mode & 0o777 | 0o600, uid=os.geteuid())
+
+
+def narrowed(access: Access, current: Access) -> Access:
+    """Returns the access of an earlier content, without the permissions that its file has withdrawn since."""
+    if current.mode & stat.S_IROTH:
+        return access
+    if (access.gid, access.acl) == (current.gid, current.acl):
+        return access._replace(mode=access.mode & (current.mode | ~0o077))
+    return access._replace(mode=access.mode & ~0o077, acl=b"")
+
+
 def passes_access_on(folder: str, status: os.stat_result) -> bool:
     """Whether a file that is created in the folder inherits its group or an ACL."""
     if status.st_mode & stat.S_ISGID:

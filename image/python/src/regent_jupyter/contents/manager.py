@@ -13,6 +13,7 @@ import shutil
 import stat
 from collections.abc import Generator
 from contextlib import ExitStack, contextmanager, suppress
+from contextvars import ContextVar
 from datetime import UTC, datetime
 from typing import IO, Any, override
 
@@ -25,6 +26,7 @@ from traitlets import default
 from regent_jupyter.container.share import HOME, require_space
 
 from . import stream
+from .access import Access, access_for_copy
 from .atomic import KeepPrevious, refuse_existing, replacement_file
 from .checkpoints import AtomicCheckpoints
 from .listing import describe_file, list_folder
@@ -36,6 +38,9 @@ from .trees import creating_parents, rename_new, require_writable
 from .uploads import FIRST, LAST, OutOfOrderError, Upload
 
 Model = dict[str, Any]
+
+# During a copy, the access of the files that it creates. Jupytext may write a second one.
+_copied_access: ContextVar[Access | None] = ContextVar("copied_access", default=None)
 
 
 class AtomicContentsManager(AsyncFileContentsManager):
@@ -115,7 +120,10 @@ class AtomicContentsManager(AsyncFileContentsManager):
     @override
     @contextmanager
     def atomic_writing(self, os_path: str, text: bool = True, encoding: str = "utf-8") -> Generator[IO[Any]]:
-        with self.perm_to_403(os_path), replacement_file(os_path, encoding if text else None, keep=self._keep_previous(os_path)) as file:
+        with (
+            self.perm_to_403(os_path),
+            replacement_file(os_path, encoding if text else None, _access_if_new(os_path), self._keep_previous(os_path)) as file,
+        ):
             yield file
 
     @override
@@ -240,6 +248,18 @@ class AtomicContentsManager(AsyncFileContentsManager):
 
     @override
     async def copy(self, from_path: str, to_path: str | None = None) -> Model:
+        """Unlike in Jupyter, the copy of a restricted file is restricted too."""
+        access = None
+        if stat.S_ISREG(mode_of(source := self._get_os_path(from_path.strip("/")))):
+            with self.perm_to_403(source):
+                access = access_for_copy(source)
+        token = _copied_access.set(access)
+        try:
+            return await self._copy_content(from_path, to_path)
+        finally:
+            _copied_access.reset(token)
+
+    async def _copy_content(self, from_path: str, to_path: str | None) -> Model:
         """Streams a large file. Any other is opened and saved, as in Jupyter, so that pre-save hooks and Jupytext take part."""
         path = from_path.strip("/")
         if (size := size_of(source := self._get_os_path(path))) <= stream.SMALL_BYTES:
@@ -262,7 +282,8 @@ class AtomicContentsManager(AsyncFileContentsManager):
 
     async def _copy_file(self, source: str, target: str, size: int, is_new: bool) -> None:
         def copy() -> None:
-            with replacement_file(target, keep=refuse_existing if is_new else self._keep_previous(target)) as file:
+            keep = refuse_existing if is_new else self._keep_previous(target)
+            with replacement_file(target, access=_access_if_new(target), keep=keep) as file:
                 stream.copy_into(source, file)
 
         await asyncio.to_thread(copy)
@@ -282,6 +303,11 @@ class AtomicContentsManager(AsyncFileContentsManager):
         except OSError as error:
             raise HTTPError(400, f"Cannot copy {from_path} to {to_path}: {error.strerror or error}") from error
         return await self.get(to_path, content=False)
+
+
+def _access_if_new(os_path: str) -> Access | None:
+    access = _copied_access.get()
+    return None if access is None or mode_of(os_path) else access
 
 
 def _has_dot_name(path: str) -> bool:
