@@ -5,10 +5,10 @@ import type { TaskTemplate } from '../domain/mesos/task-info.ts';
 import { externalMesosMemoryMib } from '../domain/settings.ts';
 import type { DaemonSettings } from './settings.ts';
 
-/** Mesos removes a framework and its containers if it stays disconnected for longer than this. */
-const failoverTimeoutSeconds = 7 * 24 * 3600;
+/** Mesos removes a framework and its containers if it stays disconnected for longer than this, as in a pause. It has no "never". */
+const failoverTimeoutSeconds = 3_650 * 24 * 3600;
 
-export function frameworkOf({ name, mesosRoles }: DaemonSettings): MesosClientOptions['framework'] {
+export function frameworkOf({ name, mesosRoles }: Pick<DaemonSettings, 'name' | 'mesosRoles'>): MesosClientOptions['framework'] {
   return {
     user: 'root',
     name,

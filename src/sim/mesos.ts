@@ -379,7 +379,7 @@ export class SimMesos {
   }
 
   /**
-   * Ids of the frameworks that were not torn down and have tasks or a scheduler; Mesos keeps those for a week. Empty ones are ignored,
+   * Ids of the frameworks that were not torn down and have tasks or a scheduler; Mesos keeps those for years. Empty ones are ignored,
    * because a daemon that is killed before it stores its framework id leaves one behind.
    */
   frameworksLeft(): readonly string[] {

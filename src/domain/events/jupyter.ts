@@ -24,7 +24,7 @@ export const jupyterEvents = {
   'jupyter.lease_expired': defineEvent('warning', task, (f) => `the serving lease of ${f.taskId} expired, so its Jupyter is fenced`),
   'kernel.killed': defineEvent('warning', { ...task, notebook: 'string', outOfMemory: 'boolean?' }, (f) => {
     const cause = f.outOfMemory === false ? '' : ` (${f.outOfMemory === null ? 'possibly ' : ''}out of memory)`;
-    return `the kernel of ${f.notebook || 'a notebook'} in ${f.taskId} was killed${cause} and restarts empty`;
+    return `the kernel of ${f.notebook || 'a notebook'} in ${f.taskId} was killed${cause} and restarts`;
   }),
   'route.opened': defineEvent('info', { ...task, epoch: 'number' }, (f) => `routing to Jupyter on ${f.taskId} (epoch ${f.epoch})`),
   'route.open_failed': defineFailure('warning', 'cannot open the route in the infra etcd, retrying'),

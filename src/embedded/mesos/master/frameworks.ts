@@ -103,8 +103,12 @@ export class Frameworks {
     if (framework.stream?.streamId !== streamId) return;
     framework.stream = null;
     this.#dropOffers(framework);
-    const timeoutMs = Math.min(Number(framework.info['failover_timeout'] ?? 0) * 1000, maxTimerMs);
-    framework.failoverTimer = setTimeout(() => this.remove(framework), timeoutMs).unref();
+    this.#removeAfter(framework, Number(framework.info['failover_timeout'] ?? 0) * 1000);
+  }
+
+  #removeAfter(framework: Framework, leftMs: number): void {
+    const next = (): void => (leftMs > maxTimerMs ? this.#removeAfter(framework, leftMs - maxTimerMs) : this.remove(framework));
+    framework.failoverTimer = setTimeout(next, Math.min(leftMs, maxTimerMs)).unref();
   }
 
   /** Returns the framework that makes a call, or an error message if its id or stream id is not valid. */

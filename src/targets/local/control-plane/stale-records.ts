@@ -29,7 +29,7 @@ export function markAllStopped(name: string): void {
  */
 export async function deleteStaleRecords({ name, stateDir, infraEtcd, mesos }: Store): Promise<void> {
   if (!existsSync(markerOf(stateDir))) return;
-  // Keep the framework id with an external Mesos, where the framework stays registered for its failover timeout of a week.
+  // Keep the framework id with an external Mesos, where the framework stays registered for its failover timeout.
   await deleteContainerState(infraEtcd, name, join(stateDir, 'key'), mesos === 'external' && !existsSync(frameworkMarkerOf(stateDir)));
   rmSync(frameworkMarkerOf(stateDir), { force: true });
   rmSync(markerOf(stateDir));

@@ -36,7 +36,7 @@ export async function requireMesosReachable(cluster: LocalCluster): Promise<void
 }
 
 /**
- * Tears down the framework in an external Mesos, which would otherwise keep it for its failover timeout, a week. The embedded Mesos stops
+ * Tears down the framework in an external Mesos, which would otherwise keep it for its failover timeout of years. The embedded Mesos stops
  * with the cluster and needs no teardown.
  *
  * @throws {RegentError} `REGENT_FRAMEWORK_LEFT`, unless forced
