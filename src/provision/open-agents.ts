@@ -1,12 +1,11 @@
 /** Finds the Mesos agents that serve anonymous requests, and the agents on which no container may start because of them. */
-import { readPolicies } from '../adapters/calico/policies.ts';
+import { reachableTargets } from '../adapters/calico/reachable.ts';
 import { createEtcdJsonClient } from '../adapters/clients/etcd-json.ts';
 import { readMesosAccess, type MesosAccess } from '../adapters/mesos/access.ts';
 import { registeredAgents, type MesosAgent } from '../adapters/mesos/operator.ts';
 import { requiresLogin } from '../adapters/mesos-containerizer/agent.ts';
 import { infraEtcdFrom } from '../adapters/store/infra-etcd.ts';
 import { obstacleOn, openAgentsError, type ProbedAgent } from '../domain/mesos/open-agents.ts';
-import { allowedBy } from '../protocols/calico/egress.ts';
 import type { ControlPlaneSettings } from './control-plane.ts';
 
 type Settings = ControlPlaneSettings & { readonly network: string };
@@ -28,10 +27,10 @@ export async function probeAgents(access: MesosAccess): Promise<readonly (Probed
 export async function findObstacles(settings: Settings): Promise<ReadonlyMap<string, string | null>> {
   const agents = await probeAgents(readMesosAccess(settings));
   const open = agents.filter(({ api }) => api === 'open');
-  const read = (): ReturnType<typeof readPolicies> => readPolicies(createEtcdJsonClient(infraEtcdFrom(settings.infraEtcd, settings)));
-  const policies = open.length === 0 ? null : await Promise.try(read).catch(() => null);
-  const labels = { 'regent-cluster': settings.name };
-  const exposed = open.filter((agent) => policies === null || allowedBy(agent, policies, settings.network, labels) !== null);
+  const exposed = await Promise.try(() => {
+    const etcd = createEtcdJsonClient(infraEtcdFrom(settings.infraEtcd, settings));
+    return reachableTargets(etcd, { cluster: settings.name, network: settings.network }, open);
+  }).catch(() => open);
   return new Map(agents.map((agent) => [agent.agentId, obstacleOn(agent, exposed)]));
 }
 
