@@ -145,7 +145,9 @@ export default async function measure(): Promise<readonly Row[]> {
   for (const { stop } of benches) cleanup.defer(stop);
   const server = (await served.serve('127.0.0.1', 0)) ?? assert.fail("the inspector's server did not start");
   const viewer = new Worker(import.meta.filename, { workerData: `ws://127.0.0.1:${server.port}/feed` });
-  cleanup.defer(async () => void (await viewer.terminate()));
+  cleanup.defer(async () => {
+    await viewer.terminate();
+  });
   await untilViewed(server.port);
 
   const heapMiB: number[] = [];

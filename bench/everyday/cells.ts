@@ -31,7 +31,9 @@ export async function openCells(
   const session = await client.request('POST', '/api/sessions', { path, name: path, type: 'notebook', kernel: { name: 'python3' } });
   const { id, kernel } = JSON.parse(String(session)) as { id: string; kernel: { id: string } };
   // A later failover would restart this kernel, which takes the spare from the kernel that is timed.
-  cleanup.defer(async () => void (await client.request('DELETE', `/api/sessions/${id}`)));
+  cleanup.defer(async () => {
+    await client.request('DELETE', `/api/sessions/${id}`);
+  });
   const socket = cleanup.adopt(await client.connectToKernel(kernel.id), (open) => open.close());
   await execute(socket, 'cell-0', 'pass');
   return async () => {

@@ -65,7 +65,9 @@ export function defineFailoverActors({ store, etcd, shell }: Ports, fence: Early
       return statuses.some(({ leaderId, memberId }) => leaderId !== '0' && leaderId !== memberId);
     }),
 
-    awaitGateways: effect<void, { epoch: number }>(async ({ epoch }, signal) => void (await store.awaitGateways(epoch, signal))),
+    awaitGateways: effect<void, { epoch: number }>(async ({ epoch }, signal) => {
+      await store.awaitGateways(epoch, signal);
+    }),
     stopJupyter: effect<JupyterStopResult, OnNode>(({ node }, signal) => orUnreachable(shell.stopJupyter(node, signal), 'stopped')),
     probeJupyter: effect<JupyterProbeResult, OnNode>(({ node }, signal) => shell.probeJupyter(node, signal)),
     awaitEarlyFence: effect<boolean, { node: ReachableNode | null }>(({ node }) => fence.awaitExpiry(node)),

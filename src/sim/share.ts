@@ -86,7 +86,11 @@ export class SimShare {
   /** Writes a file, ignoring any stall. Throws if the client reaches no majority of the bricks. */
   writeNow(client: Place, path: string, text: string | null): void {
     const local = this.unmounted.get(client);
-    if (local !== undefined) return void (text === null ? local.delete(path) : local.set(path, text));
+    if (local !== undefined) {
+      if (text === null) local.delete(path);
+      else local.set(path, text);
+      return;
+    }
     const copy: Copy = { text, version: ++this.#version, writtenMs: this.#clock.now() };
     for (const brick of this.#reached(client)) brick.files.set(path, copy);
   }

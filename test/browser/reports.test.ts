@@ -70,7 +70,9 @@ before(async () => {
     env: { PATH: '/usr/bin:/bin', HOME: folder, ...paths },
     stdio: ['pipe', 'inherit', 'inherit'],
   });
-  cleanup.defer(async () => void (server.kill() && (await once(server, 'exit'))));
+  cleanup.defer(async () => {
+    if (server.kill()) await once(server, 'exit');
+  });
   server.stdin.end(JSON.stringify({ key: 'k', job: 'sales', notebook: 'sales.ipynb', parameters: {}, result }));
   await until('Jupyter answers', () => fetch(`${base}api`).catch(() => null), 180_000, 200);
   page = await newPage(cleanup.use(await openOfflineBrowser()));
@@ -88,10 +90,9 @@ async function openReport(): Promise<void> {
 test('a report shows every kind of output without a further request, and hides the code', async () => {
   const problems: string[] = [];
   page.on('pageerror', (error) => problems.push(String(error)));
-  page.on(
-    'request',
-    (request) => void (request.url().startsWith('http') && !request.isNavigationRequest() && problems.push(request.url())),
-  );
+  page.on('request', (request) => {
+    if (request.url().startsWith('http') && !request.isNavigationRequest()) problems.push(request.url());
+  });
   await openReport();
   for (const text of [
     'a custom widget',

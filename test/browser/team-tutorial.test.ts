@@ -58,7 +58,9 @@ describe('the team tutorial', { skip: process.getuid?.() !== 0 && 'needs root' }
   before(async () => {
     await startDatabase();
     receivers = cleanup.use(await startReceivers());
-    cleanup.defer(async () => void (await run('./regent down --purge --force')));
+    cleanup.defer(async () => {
+      await run('./regent down --purge --force');
+    });
     await run(`${next('up').replace('/root/notify.yaml', receivers.file)} --listen ${listen}`);
     assert.match(await run(next('notify')), /^webhook .* sent\nmail .* sent$/m);
     await run(next('apply'));

@@ -28,7 +28,10 @@ async function startEtcd(name: string, ...flags: string[]) {
     assert.ok(response.ok, method);
     return response.json();
   };
-  const kill = async (): Promise<void> => void (child.kill('SIGKILL'), await exited);
+  const kill = async (): Promise<void> => {
+    child.kill('SIGKILL');
+    await exited;
+  };
   await until('etcd serves', () => call('kv/range', { key: 'AA==' }).catch(() => null), 30_000).catch(async (error: unknown) => {
     await kill();
     throw error;

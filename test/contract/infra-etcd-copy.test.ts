@@ -80,11 +80,16 @@ describe('an infra etcd after a power loss', { skip: noEtcd }, async () => {
     async function boot(image: string, work: () => Promise<unknown>): Promise<void> {
       await command('mount', ['-o', 'loop', image, stateDir]);
       await using unmount = new AsyncDisposableStack();
-      unmount.defer(async () => void (await tryCommand('umount', [stateDir])));
+      unmount.defer(async () => {
+        await tryCommand('umount', [stateDir]);
+      });
       rmSync(join(stateDir, 'infra-etcd.boot'), { force: true });
       assert.equal(await repairInfraEtcd(stateDir, peerUrl, etcdctl), null);
       const etcd = start(program, args);
-      unmount.defer(async () => void (etcd.child.kill('SIGKILL'), await etcd.ended));
+      unmount.defer(async () => {
+        etcd.child.kill('SIGKILL');
+        await etcd.ended;
+      });
       await eventually(() => client.get('ready'));
       await work();
     }

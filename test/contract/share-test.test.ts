@@ -33,7 +33,9 @@ describe('the share test', { skip: missingPrivilege() === null ? skipUnless(hasB
   async function client(...options: readonly string[]): Promise<string> {
     const path = mkdtempSync(join(root, 'client-'));
     await command('bindfs', [...options, disk, path]);
-    cleanup.defer(async () => void (await command('umount', ['--lazy', path])));
+    cleanup.defer(async () => {
+      await command('umount', ['--lazy', path]);
+    });
     return path;
   }
 

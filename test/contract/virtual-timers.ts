@@ -35,7 +35,9 @@ export function holdTimers(t: TestContext, isHeld: (delayMs: number) => boolean)
   const { setTimeout, clearTimeout } = globalThis;
   t.mock.method(globalThis, 'setTimeout', (callback: () => void, delayMs: number) => {
     if (!isHeld(delayMs)) return setTimeout(callback, delayMs);
-    const fire = (): void => void (pending.delete(fire) && callback());
+    const fire = (): void => {
+      if (pending.delete(fire)) callback();
+    };
     pending.add(fire);
     return fire;
   });

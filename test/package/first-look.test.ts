@@ -39,7 +39,9 @@ async function assertDemoWorks(t: TestContext, args: readonly string[]): Promise
   const demo = spawn('env', [...args, '--json', '--speed=10'], { stdio: ['ignore', 'pipe', 'inherit'], detached: true });
   const group = -(demo.pid ?? assert.fail('env did not start'));
   const closed = once(demo, 'close');
-  t.after(() => void ((demo.exitCode ?? demo.signalCode) === null && process.kill(group, 'SIGKILL')));
+  t.after(() => {
+    if ((demo.exitCode ?? demo.signalCode) === null) process.kill(group, 'SIGKILL');
+  });
   const get = await connectToDemo(demo.stdout);
   await assertPageIsServed(get);
   await until('a route to Jupyter', async () => (await get('/recording')).includes('"route.opened"'), 120_000, 500);

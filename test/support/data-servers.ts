@@ -48,7 +48,9 @@ export class DataHost implements AsyncDisposable {
     this.enter = ['nsenter', '--net', `--target=${namespace.pid}`];
     const link = `db${process.pid}`;
     await command('ip', ['link', 'add', link, 'up', 'type', 'veth', 'peer', 'name', 'eth0', 'netns', String(namespace.pid)]);
-    this.#cleanup.defer(async () => void (await command('ip', ['link', 'delete', link])));
+    this.#cleanup.defer(async () => {
+      await command('ip', ['link', 'delete', link]);
+    });
     await command('ip', ['address', 'add', this.address.replace(/10$/, '9/30'), 'dev', link]);
     await namespace.sh(`ip address add ${this.address}/30 dev eth0; ip link set eth0 up`);
   }

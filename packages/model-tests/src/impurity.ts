@@ -32,5 +32,5 @@ export function watchingGlobals<T>(called: Set<string>, work: () => T): T {
 function replace(owner: object, key: string, value: unknown): () => void {
   const own = Object.getOwnPropertyDescriptor(owner, key);
   Reflect.defineProperty(owner, key, { value, configurable: true, writable: true });
-  return () => void (own === undefined ? Reflect.deleteProperty(owner, key) : Reflect.defineProperty(owner, key, own));
+  return () => (own === undefined ? Reflect.deleteProperty(owner, key) : Reflect.defineProperty(owner, key, own));
 }

@@ -1,5 +1,6 @@
 /** Registers cases with a test runner. Their failures are located in the user's test, because a line of this package would not help. */
 import { test as testOfNode, type TestContext } from 'node:test';
+import { getCallSites } from 'node:util';
 import { compileFunction } from 'node:vm';
 import type { Case } from './cases.ts';
 
@@ -48,21 +49,11 @@ function userFramesOf({ stack = '' }: Error): readonly string[] {
 
 /** node:test locates a test at the caller of `test`, so the call is compiled at the position of the user's own call. */
 function testAtCaller(name: string, run: (context: TestContext) => void): void {
-  const sites = callSites().filter((site) => typeof site.getFileName() === 'string' && isUserCode(site.getFileName() ?? ''));
-  const site = sites.find((one) => testFile.test(one.getFileName() ?? '')) ?? sites[0];
+  const sites = getCallSites(10, { sourceMap: false }).filter(({ scriptName }) => scriptName !== '' && isUserCode(scriptName));
+  const site = sites.find(({ scriptName }) => testFile.test(scriptName)) ?? sites[0];
   compileFunction('test(name, run)', ['test', 'name', 'run'], {
-    filename: site?.getFileName() ?? '',
-    lineOffset: (site?.getLineNumber() ?? 1) - 1,
-    columnOffset: (site?.getColumnNumber() ?? 1) - 1,
+    filename: site?.scriptName ?? '',
+    lineOffset: (site?.lineNumber ?? 1) - 1,
+    columnOffset: (site?.columnNumber ?? 1) - 1,
   })(testOfNode, name, run);
-}
-
-/** Positions before source maps are applied. `util.getCallSites` needs Node 22. */
-function callSites(): readonly NodeJS.CallSite[] {
-  // oxlint-disable-next-line typescript/unbound-method -- it is only put back
-  const { prepareStackTrace } = Error;
-  Error.prepareStackTrace = (_, sites) => sites;
-  const sites: unknown = new Error().stack;
-  Error.prepareStackTrace = prepareStackTrace;
-  return Array.isArray(sites) ? (sites as NodeJS.CallSite[]) : [];
 }

@@ -117,7 +117,10 @@ export class LoginStore {
       onList: (keys) => onSnapshot(this.#snapshotOf((values = new Map(keys.map(({ key, value }) => [key, value]))))),
       onEvents: (events) => {
         const relevant = events.filter(({ key }) => !key.startsWith(`${this.#prefix}events/`));
-        for (const { type, key, value } of relevant) void (type === 'put' ? values.set(key, value) : values.delete(key));
+        for (const { type, key, value } of relevant) {
+          if (type === 'put') values.set(key, value);
+          else values.delete(key);
+        }
         if (relevant.length > 0) onSnapshot(this.#snapshotOf(values));
       },
       onFailure: (reason) => (onFailure(reason), retryMs),

@@ -106,7 +106,10 @@ export function createDockerEngine(dockerHost: string, requestTimeoutMs = 10_000
     },
 
     async kill(id, signal, program) {
-      if (program === undefined) return void (await call(`kill the container ${id}`, (docker) => docker.getContainer(id).kill({ signal })));
+      if (program === undefined) {
+        await call(`kill the container ${id}`, (docker) => docker.getContainer(id).kill({ signal }));
+        return;
+      }
       const victim = findDescendant(await pid(id), program);
       if (victim === null) throw new RegentError('REGENT_DOCKER', `no ${program} runs in the container ${id}`);
       process.kill(victim, signal);

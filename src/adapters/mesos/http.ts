@@ -38,7 +38,8 @@ export function createMasterHttp({ principal, secret, ca, encoding, timeoutMs }:
   const connect = { timeout: timeoutMs, keepAliveInitialDelay: keepAliveMs, ...(ca === undefined ? {} : { ca }) };
   // A stream has no body timeout, because it stays open indefinitely. Missed heartbeats reveal an unresponsive master.
   const streams = new Agent({ connect, headersTimeout: timeoutMs, bodyTimeout: 0, pipelining: 1 });
-  const calls = new Agent({ connect, headersTimeout: timeoutMs, bodyTimeout: timeoutMs, pipelining: 1, connections: 1 });
+  // Calls must arrive in order, and HTTP/2 to a proxy would send them side by side.
+  const calls = new Agent({ connect, headersTimeout: timeoutMs, bodyTimeout: timeoutMs, pipelining: 1, connections: 1, allowH2: false });
 
   return {
     async open(url, body, signal, onTarget) {

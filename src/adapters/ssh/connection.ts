@@ -170,8 +170,12 @@ function runOn(client: Client, host: string, script: string, stdin: string | und
         unreachable(`its output exceeds ${longestAnswer / 1024} KiB`);
         return true;
       };
-      stream.setEncoding('utf8').on('data', (text: string) => void (exceedsLimit() || (stdout += text)));
-      stream.stderr.setEncoding('utf8').on('data', (text: string) => void (exceedsLimit() || (stderr += text)));
+      stream.setEncoding('utf8').on('data', (text: string) => {
+        if (!exceedsLimit()) stdout += text;
+      });
+      stream.stderr.setEncoding('utf8').on('data', (text: string) => {
+        if (!exceedsLimit()) stderr += text;
+      });
       stream.on('exit', (code: number | null) => (exitCode = code ?? 128));
       stream.on('close', () => {
         signal.removeEventListener('abort', abort);

@@ -60,9 +60,12 @@ export function createJobStore(ask: AskJobs, secrets: Pick<ClusterStore, 'secret
   return {
     nowMs: Date.now,
     read: (node, signal) => readLedger((offset) => ask(node, { op: 'read', offset }, signal)),
-    append: async (node, append, signal) => void (await ask(node, { op: 'append', ...append }, signal)),
-    start: async (node, order, signal) =>
-      void (await ask(node, { op: 'start', order }, AbortSignal.any([signal, AbortSignal.timeout(stretch(startTimeoutMs))]))),
+    append: async (node, append, signal) => {
+      await ask(node, { op: 'append', ...append }, signal);
+    },
+    start: async (node, order, signal) => {
+      await ask(node, { op: 'start', order }, AbortSignal.any([signal, AbortSignal.timeout(stretch(startTimeoutMs))]));
+    },
     saveMark: (mark) => secrets.replaceSecret(markSecret, JSON.stringify(mark)),
 
     async readMark() {

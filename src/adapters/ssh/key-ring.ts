@@ -18,9 +18,6 @@ export interface KeyPair {
 /** ECDSA keys use the P-256 curve. */
 export type KeyKind = 'ed25519' | 'ecdsa';
 
-/** The size of a public key in SSH's wire format: the type names and the key, each prefixed with a 4-byte length. */
-const publicKeyBytes: Readonly<Record<KeyKind, number>> = { ed25519: 51, ecdsa: 104 };
-
 /** The pair in use, and at most one other. */
 export interface KeyRing extends KeyPair {
   readonly next?: KeyPair;
@@ -32,13 +29,9 @@ export type RenewalStep = 'prepare' | 'change' | 'finish';
 
 /** @param comment a single word, which is appended to the public key */
 export function makeKeyPair(comment: string, kind: KeyKind = 'ed25519'): KeyPair {
-  for (;;) {
-    const generated =
-      kind === 'ed25519' ? keygen.generateKeyPairSync(kind, { comment }) : keygen.generateKeyPairSync(kind, { comment, bits: 256 });
-    // ssh2 1.17 drops a leading zero byte from a public key, which makes one key in 256 unusable. Generate another one.
-    if (Buffer.from(generated.public.split(' ')[1] ?? '', 'base64').length === publicKeyBytes[kind])
-      return { privateKey: generated.private, publicKey: generated.public };
-  }
+  const generated =
+    kind === 'ed25519' ? keygen.generateKeyPairSync(kind, { comment }) : keygen.generateKeyPairSync(kind, { comment, bits: 256 });
+  return { privateKey: generated.private, publicKey: generated.public };
 }
 
 /** Applies a rotation step. Returns the same object if the step has already been applied. */

@@ -30,7 +30,8 @@ export function logins(daemon: Context): void {
   async function persist(work: () => Promise<unknown>): Promise<void> {
     for (;;) {
       try {
-        return void (await work());
+        await work();
+        return;
       } catch (error) {
         emit(createEvent('store.write_failed', { record: 'login settings', reason: errorMessageOf(error) }));
         await delay(retryMs, undefined, { ref: false });
@@ -50,7 +51,10 @@ export function logins(daemon: Context): void {
       isOn ? accounts.store.update((all) => all) : (await accounts.store.snapshot()).logins,
     );
     const wasOn = stored?.config != null;
-    if (wasOn === isOn) return isOn ? void (await accounts.change()) : undefined;
+    if (wasOn === isOn) {
+      if (isOn) await accounts.change();
+      return;
+    }
     isSwitching = true;
     await tokens.rotate();
     // One attempt is enough, because the next health check corrects a Jupyter that has missed it.

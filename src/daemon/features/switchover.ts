@@ -50,7 +50,9 @@ export const switchover: Feature = ({ api, actor, status, onEvent, onFullDisk })
     if (obstacle !== null) throw obstacle;
 
     const failures: string[] = [];
-    const unsubscribe = onEvent(({ code, sentence }) => void (code === 'leader.transfer_failed' && failures.push(sentence)));
+    const unsubscribe = onEvent(({ code, sentence }) => {
+      if (code === 'leader.transfer_failed') failures.push(sentence);
+    });
     actor.send(event);
     await settle((each) => !each.hasTag('transferringLeadership'), 2 * limits.transferLeadershipMs);
     unsubscribe();

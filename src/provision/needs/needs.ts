@@ -28,5 +28,7 @@ export const mayInstall = (): boolean => process.env['LAUNCHED_BY_REGENT'] === S
 export async function provideNeeds(needs: Needs, { quiet, err }: Output): Promise<void> {
   if (!mayInstall()) return;
   const { installNeeds } = await import('./install.ts');
-  await installNeeds(needs, (line) => void (quiet || err(`regent: ${line}\n`)));
+  await installNeeds(needs, (line) => {
+    if (!quiet) err(`regent: ${line}\n`);
+  });
 }

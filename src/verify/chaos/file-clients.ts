@@ -100,7 +100,9 @@ export function contentsClient(send: Request): JupyterFileClient {
       if (change.kind === 'delete') return request('DELETE', path);
       throw new Error(`Jupyter's contents API cannot ${change.kind} a file`);
     },
-    purgeHistory: async (path) => void (await send('DELETE', `${versionsRoute}?path=${path}`).catch(() => undefined)),
+    purgeHistory: async (path) => {
+      await send('DELETE', `${versionsRoute}?path=${path}`).catch(() => undefined);
+    },
   };
 }
 

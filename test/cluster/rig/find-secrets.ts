@@ -49,9 +49,10 @@ async function textsOf(name: string, cluster: LocalCluster): Promise<Readonly<Re
     return stdout + stderr;
   };
   const containers = docker('ps', '-aq').split('\n').filter(Boolean);
+  const master = await leadingMaster(cluster);
   const [datastore, mesos, recording] = await Promise.all([
     createEtcdJsonClient(cluster.infraEtcd).list('/'),
-    fetch(`${await leadingMaster(cluster)}/api/v1`, {
+    fetch(`${master}/api/v1`, {
       method: 'POST',
       headers: {
         ...readAuthHeaders(mesosCredentials(cluster.runDir).agent),

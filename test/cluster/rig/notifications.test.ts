@@ -43,7 +43,9 @@ before(async () => {
 after(async () => {
   await using cleanup = new AsyncDisposableStack();
   cleanup.use(receivers);
-  cleanup.defer(async () => void (await command('umount', ['--lazy', folder])));
+  cleanup.defer(async () => {
+    await command('umount', ['--lazy', folder]);
+  });
   await removeCluster();
 });
 

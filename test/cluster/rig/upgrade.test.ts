@@ -135,7 +135,9 @@ describe('a cluster with `--storage PATH`', () => {
 
   test('is told that terminals will stop, and is upgraded without a failed request', async () => {
     const folder = await createDisk('3G', cleanup);
-    cleanup.defer(async () => void (await regent('down', '--purge', '--force')));
+    cleanup.defer(async () => {
+      await regent('down', '--purge', '--force');
+    });
     const released = await releasedCommand();
     await released('up', '--listen', listen, '--storage', folder);
     await using jupyter = await openJupyter();

@@ -1,7 +1,7 @@
 /** The routing lab's scenarios, and the mutants that the search must detect. */
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { initialFollowerState, follow, type FollowerInput, type Following } from '../../../src/domain/jupyter/route-follower.ts';
 import { parseRoute } from '../../../src/domain/jupyter/jupyter-route.ts';
 import { routeMutants } from '../../../src/labs/route/instances.ts';
@@ -63,7 +63,7 @@ for (const scenario of routeScenarios) {
 }
 
 /** The search keeps a gateway's clock at 0, which is sound only if `follow` depends on time differences alone. */
-test('a gateway behaves the same when all times are shifted', () => {
+test('a gateway behaves the same when all times are shifted', async () => {
   const inputs = fc.constantFrom<FollowerInput>(
     { type: 'time.passed' },
     { type: 'lease.granted', lease: 'L' },
@@ -82,7 +82,7 @@ test('a gateway behaves the same when all times are shifted', () => {
     provingSinceMs: state.provingSinceMs === null ? null : state.provingSinceMs + byMs,
     ...Object.fromEntries(times.map((name) => [name, state[name] + byMs])),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.array(fc.tuple(inputs, fc.nat(2_000)), { maxLength: 40 }),
       fc.integer({ min: -1_000_000, max: 1_000_000 }),

@@ -117,7 +117,9 @@ export async function simulateJobs(seed: number): Promise<{ why: string | null; 
   jobs.store.durationsMs = [500, 6_000];
   // Edits cause most commits. Frequent faults at all of them leave few runs, so two seeds in three aim mainly at the starts.
   const faultChance = (): number => (seed % 3 === 0 || jobs.store.nowMs % 60_000 < 8_000 ? 0.12 : 0.02);
-  jobs.store.onStep = (_, step) => void (/^(append|mark|start)/.test(step) && random.chance(faultChance()) && strike());
+  jobs.store.onStep = (_, step) => {
+    if (/^(append|mark|start)/.test(step) && random.chance(faultChance())) strike();
+  };
   for (let k = 0; k < 3; k += 1) later(10_000, faultsUntilMs, strike);
   do await new Promise((resolve) => process.nextTick(resolve));
   while (violations.length === 0 && clock.step(endMs));

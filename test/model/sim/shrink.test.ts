@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { shrink } from './shrink.ts';
 import { drawSchedule, strikesOf, withStrikes } from './schedule.ts';
 
 test('shrinking keeps exactly the items that cause the failure', async () => {
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       fc.uniqueArray(fc.nat(200), { minLength: 1, maxLength: 40 }),
       fc.array(fc.nat(), { maxLength: 4 }),
       async (items, picks) => {

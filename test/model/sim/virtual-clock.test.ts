@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { quiet, VirtualClock } from '../../../src/sim/virtual-clock.ts';
 
-test('timers fire by due time, then in creation order, and cancelled ones never fire', () => {
-  fc.assert(
+test('timers fire by due time, then in creation order, and cancelled ones never fire', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.tuple(fc.nat(20), fc.boolean()), { maxLength: 60 }), (timers) => {
       const clock = new VirtualClock();
       const fired: number[] = [];

@@ -2,7 +2,7 @@
 /** The model checker against two references on generated machines: `xstate/graph`, and a search that tries every millisecond. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { assign, createMachine, raise, type AnyMachineSnapshot, type AnyStateMachine } from 'xstate';
 import { getShortestPaths } from 'xstate/graph';
 import { checkModel, Run, type Move } from '#model-tests';
@@ -69,9 +69,9 @@ function reached(machine: AnyStateMachine): ReadonlySet<string> {
   return keys;
 }
 
-test('it reaches the same states as xstate/graph, and its counterexamples are as short', () => {
+test('it reaches the same states as xstate/graph, and its counterexamples are as short', async () => {
   let total = 0;
-  fc.assert(
+  await fc.assert(
     fc.property(machines(false), (config) => {
       const machine: AnyStateMachine = createMachine(config as never);
       const paths = getShortestPaths(machine, { events, serializeState: keyOf });
@@ -109,8 +109,8 @@ function reachedByTicks(machine: AnyStateMachine): ReadonlySet<string> {
   return keys;
 }
 
-test('with timers it reaches the same states as a search that tries every millisecond', () => {
-  fc.assert(
+test('with timers it reaches the same states as a search that tries every millisecond', async () => {
+  await fc.assert(
     fc.property(machines(true), (config) => {
       const machine: AnyStateMachine = createMachine(config as never);
       assert.deepEqual(reached(machine), reachedByTicks(machine));

@@ -13,7 +13,11 @@ import type { Server } from './site/site.ts';
 const activeServer = async (cluster: DeployedCluster): Promise<Server> =>
   (await cluster.activeDaemon())?.server ?? assert.fail('no daemon');
 const onAll = ({ site }: DeployedCluster, script: string): Promise<unknown> => Promise.all(site.servers.map(({ host }) => host.sh(script)));
-const undo = (work: () => Promise<unknown>): AsyncDisposable => ({ [Symbol.asyncDispose]: async () => void (await work()) });
+const undo = (work: () => Promise<unknown>): AsyncDisposable => ({
+  [Symbol.asyncDispose]: async () => {
+    await work();
+  },
+});
 
 /** By test name. */
 export const operatorSoak: Readonly<Record<string, (cluster: DeployedCluster) => Promise<void>>> = {

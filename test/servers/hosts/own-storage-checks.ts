@@ -24,7 +24,9 @@ export async function checkNewShareIsTested(cluster: DeployedCluster): Promise<v
 
   const { host, address } = cluster.site.server(3);
   await host.sh(`mount -t tmpfs other ${sharedFolder}`);
-  cleanup.defer(async () => void (await host.sh(`umount ${sharedFolder}`)));
+  cleanup.defer(async () => {
+    await host.sh(`umount ${sharedFolder}`);
+  });
   const refusal = new RegExp(`do not share one file system \\(${address}: .*Mount the same.*--skip-share-test`, 's');
   await assertFails(cluster, ['deploy', '--yes', '--force'], 3, refusal);
   assert.match(await cluster.run('deploy', '--dry-run', '--skip-share-test'), /as a control host/);

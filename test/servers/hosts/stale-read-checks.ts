@@ -20,7 +20,9 @@ export function shareHostsOf(cluster: DeployedCluster): ShareHosts {
       await server(host).host.sh(`systemctl stop ${unitName(name, 'bricks')}; kill -KILL $(cat ${run}/gluster/vols/share/*.pid)`);
     },
     startBrick: (host) => cluster.systemctl(server(host), 'start', 'bricks'),
-    signalHealer: async (host, signal) => void (await server(host).host.sh(`kill -${signal} $(cat ${run}/gluster/shd/share/*.pid)`)),
+    signalHealer: async (host, signal) => {
+      await server(host).host.sh(`kill -${signal} $(cat ${run}/gluster/shd/share/*.pid)`);
+    },
     partition: (one, other) => site.network.partition(server(one).name, server(other).name),
     reconnect: () => site.network.heal(),
     cutPower: (host) => site.cut(server(host)),

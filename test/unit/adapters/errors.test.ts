@@ -27,7 +27,7 @@ const http = (text: string): string => `HTTP/1.1 200 OK\r\nConnection: close\r\n
 /** How each faulty peer handles a connection. `null` means that nothing listens. */
 const faults: Readonly<Record<string, ((socket: Socket) => void) | null>> = {
   'refuses connections': null,
-  'resets connections': (socket) => void (socket.remoteAddress === undefined ? socket.destroy() : socket.resetAndDestroy()),
+  'resets connections': (socket) => (socket.remoteAddress === undefined ? socket.destroy() : socket.resetAndDestroy()),
   'never answers': () => undefined,
   'closes at once': (socket) => void socket.end(),
   'does not speak the protocol': (socket) => void socket.end('nonsense \u0000\u0001\r\n\r\nmore of it\r\n'),
@@ -169,7 +169,9 @@ describe('an adapter whose peer', () => {
         peers.push(tcp, unix, etcd);
         port = tcp.port;
       });
-      after(async () => void (await Promise.all(peers.map((peer) => peer.close()))));
+      after(async () => {
+        await Promise.all(peers.map((peer) => peer.close()));
+      });
 
       for (const [name, { ask, names }] of Object.entries(adapters)) {
         if (fault.startsWith('answers') && (!isHttp(name) || isHarmless[name]?.includes(fault) === true)) continue;

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { createLines } from '../../../src/adapters/lines.ts';
 
-test('lines are reassembled from any chunking, and overlong ones are dropped', () => {
-  fc.assert(
+test('lines are reassembled from any chunking, and overlong ones are dropped', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.string({ maxLength: 12 })), fc.array(fc.nat(9)), (lines, cuts) => {
       const received: string[] = [];
       const reader = createLines(8, (line) => received.push(line));

@@ -310,7 +310,9 @@ test('the state at any retained position can be reconstructed exactly', () => {
   const watched = watch(clock, { keep: 2_000 });
   const frames = new Map<number, KeyFrame>();
   watched.feed.read(
-    (event) => void (event.seq % 97 === 0 && frames.set(event.seq, structuredClone(frameOf(copyState(watched.feed.state))))),
+    (event) => {
+      if (event.seq % 97 === 0) frames.set(event.seq, structuredClone(frameOf(copyState(watched.feed.state))));
+    },
     () => {},
   );
   const actor = run(lamp, watched, clock);
@@ -404,7 +406,9 @@ test('compaction drops old routine events, but retains all other events and the 
   const { feed } = watched;
   const frames: KeyFrame[] = [];
   feed.read(
-    (event) => void (event.seq % 1_000 === 0 && frames.push(structuredClone(frameOf(copyState(feed.state))))),
+    (event) => {
+      if (event.seq % 1_000 === 0) frames.push(structuredClone(frameOf(copyState(feed.state))));
+    },
     () => {},
   );
   const actor = run(owner, watched, clock);

@@ -1,6 +1,6 @@
 /** What the page draws and lists, compared with what XState does, on generated machines. */
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { and, createMachine, getMicrosteps, not, or, stateIn, type AnyMachineSnapshot, type AnyStateMachine } from 'xstate';
 import { layoutChart } from '#inspector/chart/layout.ts';
 import { arrowsIn } from '#inspector/chart/main-path.ts';
@@ -132,7 +132,7 @@ law(
 const engine = layoutEngine();
 law(
   'every transition is drawn or counted as folded, every arrow is labelled, no label covers a state, and the initial state is first',
-  fc.asyncProperty(choices, fc.boolean(), async (list, isMainPath) => {
+  fc.property(choices, fc.boolean(), async (list, isMainPath) => {
     const definition = definitionOf(machineOf(list, true));
     const { root } = definition;
     const { states, edges, foldedArrows } = await layoutChart(

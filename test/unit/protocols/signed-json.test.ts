@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { createPublicKey } from 'node:crypto';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { publicKeyOf, publicKeyText, readSigned, signingKey, signJson } from '../../../src/protocols/signed-json.ts';
 import { law } from '../../support/laws.ts';
 

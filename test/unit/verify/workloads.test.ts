@@ -19,7 +19,9 @@ async function runWorkload(use: typeof etcdWorkload, world: ChaosCluster): Promi
 /** @param forgets whether to acknowledge the next write but drop it */
 function fakeRegisters(forgets: () => boolean): EtcdRegisters {
   const held = new Map<string, string>();
-  const write = (key: string, value: string): void => void (forgets() || held.set(key, value));
+  const write = (key: string, value: string): void => {
+    if (!forgets()) held.set(key, value);
+  };
   return {
     read: (_, key) => Promise.resolve(held.get(key) ?? null),
     write: (_, key, value) => Promise.resolve(write(key, value)),

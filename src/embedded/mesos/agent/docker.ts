@@ -75,8 +75,12 @@ export function createDocker(dockerHost: string): Docker {
     },
     stop: (id, graceSeconds) =>
       idempotent(client.call((docker) => docker.getContainer(id).stop({ t: Math.ceil(graceSeconds) }), (graceSeconds + 30) * 1000)),
-    kill: async (id) => void (await client.call((docker) => docker.getContainer(id).kill({ signal: 'SIGKILL' }))),
-    remove: async (id) => void (await client.call((docker) => docker.getContainer(id).remove({ force: true, v: true }))),
+    kill: async (id) => {
+      await client.call((docker) => docker.getContainer(id).kill({ signal: 'SIGKILL' }));
+    },
+    remove: async (id) => {
+      await client.call((docker) => docker.getContainer(id).remove({ force: true, v: true }));
+    },
     withLabel: async (label) =>
       (await client.call((docker) => docker.listContainers({ all: true, filters: { label: [label] } }))).map(({ Id }) => Id),
   };

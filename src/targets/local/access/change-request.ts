@@ -108,7 +108,9 @@ export async function localRequest({ name, api }: Cluster, options: Options, out
   if (options['dryRun'] === true && needsImage && settings.image === undefined && imageInputs['requirements'] !== undefined) {
     await provideNeeds({ python: true }, output);
     const packages = packagesOf(settings, imageInputs['requirements'], imagePlan.previousRequirements);
-    await checkRequirements(cacheDirectory(), packages, (line) => void (output.quiet || warn(line)));
+    await checkRequirements(cacheDirectory(), packages, (line) => {
+      if (!output.quiet) warn(line);
+    });
   }
 
   async function loadImage(): Promise<string> {

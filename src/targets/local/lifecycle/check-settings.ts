@@ -63,7 +63,7 @@ export async function checkMetricsPorts({ metrics, standbys }: Settings): Promis
  */
 function checkCertificate(certFile: string, keyFile: string): void {
   try {
-    void new TlsFiles(certFile, keyFile);
+    new TlsFiles(certFile, keyFile);
   } catch (cause) {
     throw new UsageError(`--tls-cert, --tls-key: ${errorMessageOf(cause)}`, {
       cause,

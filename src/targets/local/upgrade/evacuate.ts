@@ -61,7 +61,9 @@ export function clusterEvacuation(
   }
 
   return {
-    evacuate: async () => void (await evacuateAll(true)),
+    evacuate: async () => {
+      await evacuateAll(true);
+    },
     saveVariables: () => evacuateAll(false),
     reportOutcome: () => saves.forEach((event) => printOutcome(event, output)),
 

@@ -13,8 +13,7 @@ export const shownUrl = ({ origin, pathname }: URL): string => origin + pathname
 
 /** Saves the bytes as the server sends them. The caller verifies them. @throws {MachineError} */
 export async function download(url: URL, path: string, onProgress: (receivedMib: number) => void): Promise<void> {
-  // Most proxies allow CONNECT only to port 443, so plain HTTP is not tunnelled.
-  const agent = new EnvHttpProxyAgent({ proxyTunnel: false });
+  const agent = new EnvHttpProxyAgent();
   const login = Buffer.from(unescape(`${url.username}:${url.password}`)).toString('base64');
   try {
     // Not `fetch`: it would decompress an archive that the server labels with a Content-Encoding.

@@ -66,7 +66,9 @@ print(pyarrow.parquet.read_table("shop/sales.parquet", filesystem=s3).to_pandas(
     await server.startS3('analyst', postgres.password, Buffer.from(await shell(`python -c ${singleQuote(toParquet)}`), 'hex'));
     jupyter = cleanup.use(await JupyterClient.open(process.pid, await regent('token', '--url'), { slowdown: 8 }));
     kernel = await jupyter.startKernel();
-    cleanup.defer(async () => void (await regent('apply', '--unset', 'egress')));
+    cleanup.defer(async () => {
+      await regent('apply', '--unset', 'egress');
+    });
     cleanup.defer(() => jupyter.stopKernel(kernel).catch(() => undefined));
   });
   after(() => cleanup.disposeAsync());

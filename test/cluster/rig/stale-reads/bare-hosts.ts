@@ -101,8 +101,12 @@ export async function createBareHosts(cleanup: AsyncDisposableStack): Promise<Ba
       await eventually(hosts, host, 'test -s data/glusterd/regent-vols');
       await sh(host, `${stop('bricks')}; kill -KILL ${brickPid}`);
     },
-    startBrick: async (host) => void (await sh(host, startSupervisor)),
-    signalHealer: async (host, signal) => void (await sh(host, `kill -${signal} $(cat run/gluster/shd/share/*.pid)`)),
+    startBrick: async (host) => {
+      await sh(host, startSupervisor);
+    },
+    signalHealer: async (host, signal) => {
+      await sh(host, `kill -${signal} $(cat run/gluster/shd/share/*.pid)`);
+    },
     async partition(one, other) {
       await sh(one, `iptables -A INPUT -s ${addressOf(other)} -j DROP`);
       await sh(other, `iptables -A INPUT -s ${addressOf(one)} -j DROP`);

@@ -32,7 +32,9 @@ export async function mountStateBeside(folder: string, cleanup: AsyncDisposableS
     await command('umount', ['--lazy', state]);
     rmdirSync(state);
   });
-  cleanup.defer(async () => void (await regent('down', '--purge', '--force')));
+  cleanup.defer(async () => {
+    await regent('down', '--purge', '--force');
+  });
 }
 
 export const awaitWrites = (isBlocked: boolean): Promise<unknown> =>

@@ -34,7 +34,9 @@ export function startUpgrade({ program, env }: Installation, ...args: readonly s
     reaches,
     prints: (pattern: RegExp) => reaches(`it prints ${pattern}`, () => pattern.test(printed)),
     kill,
-    [Symbol.asyncDispose]: async () => void (await kill()),
+    [Symbol.asyncDispose]: async () => {
+      await kill();
+    },
   };
 }
 

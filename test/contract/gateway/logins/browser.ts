@@ -117,7 +117,9 @@ export function browserTests(world: World, internet: Internet): void {
     const page = await newPage(browser);
     page.setDefaultTimeout(20_000);
     let posts = 0;
-    page.on('request', (request) => void (request.method() === 'POST' && (posts += 1)));
+    page.on('request', (request) => {
+      if (request.method() === 'POST') posts += 1;
+    });
     await page.goto(await world.invite('hasty'));
     await page.getByLabel('Password').fill(password);
     await clickTwice(page, 'Set password');

@@ -36,7 +36,9 @@ export async function startKeycloak(internet: Internet, redirectUrl: string): Pr
   const options = ['--db=dev-mem', '--http-host=127.0.0.1', `--http-port=${port}`, '--hostname=https://sso.example.org'];
   const env = { ...process.env, KC_BOOTSTRAP_ADMIN_USERNAME: 'admin', KC_BOOTSTRAP_ADMIN_PASSWORD: password };
   const { child, ended, output } = start(`${keycloakFolder}/bin/kc.sh`, ['start-dev', ...options], { env });
-  cleanup.defer(async () => void (await (child.kill(), ended)));
+  cleanup.defer(async () => {
+    await (child.kill(), ended);
+  });
   internet.handler = (incoming, outgoing) => {
     const { url: path, method, headers } = incoming;
     const forwarded = request({ host: '127.0.0.1', port, path, method, headers }, (answer) =>

@@ -12,7 +12,9 @@ export const notebook7: Tool = {
     const page = await world.context.newPage();
     page.setDefaultTimeout(120_000);
     const problems: string[] = [];
-    page.on('console', (message) => void (/regent:|Connection lost/.test(message.text()) && problems.push(message.text())));
+    page.on('console', (message) => {
+      if (/regent:|Connection lost/.test(message.text())) problems.push(message.text());
+    });
     await page.goto(world.url(`notebooks/${notebook.path}`));
     await page.locator('.jp-Notebook-ExecutionIndicator[data-status="idle"]').waitFor();
     await page.locator('.jp-InputPrompt').click();

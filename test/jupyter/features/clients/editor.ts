@@ -66,7 +66,9 @@ export class Kernel {
     const requestKernelInfo = connection.requestKernelInfo.bind(connection);
     connection.requestKernelInfo = () => requestKernelInfo().catch(() => null);
     // `iopubMessage` omits the server's report if a message of the new kernel arrives in the same packet.
-    connection.statusChanged.connect((_, status) => void (status === 'autorestarting' && (this.restarts += 1)));
+    connection.statusChanged.connect((_, status) => {
+      if (status === 'autorestarting') this.restarts += 1;
+    });
   }
 
   /** Runs the cell with this index in the editor's own document. */

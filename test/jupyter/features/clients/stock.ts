@@ -22,7 +22,10 @@ export async function startStock(cleanup: AsyncDisposableStack, gateway?: string
   const server = spawn(python, ['-m', 'jupyter_server', ...options], { cwd: root, env, stdio: 'ignore' });
   const exit = once(server, 'exit');
   // A graceful exit would wait for the gateway. Kernels exit with their parent.
-  cleanup.defer(async () => void (server.kill('SIGKILL'), await exit));
+  cleanup.defer(async () => {
+    server.kill('SIGKILL');
+    await exit;
+  });
   await until('stock Jupyter responds', () => fetch(`http://${host}/api`).catch(() => null), 90_000, 200);
   return { host, root };
 }

@@ -32,7 +32,9 @@ export function browserTests(world: World): void {
 
     const page = await newPage(browser);
     const refused: string[] = [];
-    page.on('response', (response) => void (response.status() === 403 && refused.push(`${response.request().method()} ${response.url()}`)));
+    page.on('response', (response) => {
+      if (response.status() === 403) refused.push(`${response.request().method()} ${response.url()}`);
+    });
     await page.goto(await world.invite('vera', 'viewer'));
     await assertAccessible(page);
     await page.getByLabel('Password').fill(password);

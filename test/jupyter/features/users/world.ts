@@ -130,7 +130,13 @@ export class World {
       shell: { canReloadToken: async () => true, applyToken: async () => undefined },
       status,
       storedNodes: async () => [],
-      tokens: { ...this.tokens, onUpdate: (listener) => this.tokens.onUpdate(() => void (isStopped || listener())) },
+      tokens: {
+        ...this.tokens,
+        onUpdate: (listener) =>
+          this.tokens.onUpdate(() => {
+            if (!isStopped) listener();
+          }),
+      },
       emit: (event) => void this.events.push(event),
       extendStatus: (fields) => void extensions.push(fields),
       onActive: (hook) => void activeHooks.push(hook),

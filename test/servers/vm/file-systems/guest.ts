@@ -22,7 +22,9 @@ export interface Client extends ShareHost {
 export async function startClients(cleanup: AsyncDisposableStack, visible: readonly string[]): Promise<readonly Client[]> {
   const archive = await cachedArchive(join(import.meta.dirname, 'system.sh'), 'file-systems');
   const folder = mkdtempSync('/var/tmp/test-file-systems-');
-  cleanup.defer(async () => void (await command('rm', ['-rf', '--one-file-system', folder], slow)));
+  cleanup.defer(async () => {
+    await command('rm', ['-rf', '--one-file-system', folder], slow);
+  });
   const root = join(folder, 'root');
   mkdirSync(root);
   await command('tar', ['--extract', '--numeric-owner', '--file', archive, '--directory', root], slow);

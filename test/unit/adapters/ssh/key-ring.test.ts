@@ -1,20 +1,13 @@
 import assert from 'node:assert/strict';
-import { createRequire } from 'node:module';
 import { test } from 'node:test';
 import { makeKeyPair } from '../../../../src/adapters/ssh/key-ring.ts';
 
-/** An ed25519 public key of this many bytes, in OpenSSH's format. */
-function publicKeyOf(length: number): string {
-  const fields = [Buffer.from('ssh-ed25519'), Buffer.alloc(length, 1)];
-  return `ssh-ed25519 ${Buffer.concat(fields.flatMap((field) => [Buffer.from([0, 0, 0, field.length]), field])).toString('base64')} test`;
-}
-
-test('a generated key that is unreadable or lacks a byte is discarded', (t) => {
-  const generated = ['unreadable', publicKeyOf(31), publicKeyOf(32)];
-  const keygen = createRequire(import.meta.url)('ssh2/lib/keygen.js') as { generateKeyPairSync: () => object };
-  t.mock.method(keygen, 'generateKeyPairSync', () => ({
-    private: '',
-    public: generated.shift() ?? assert.fail('no key was accepted'),
-  }));
-  assert.equal(makeKeyPair('test').publicKey, publicKeyOf(32));
+test('a public key that starts with a zero byte keeps it', () => {
+  // One key in 256 does. The 32 bytes of the key follow the type's name and two lengths.
+  for (let attempt = 0; attempt < 10_000; attempt++) {
+    const key = Buffer.from(makeKeyPair('test').publicKey.split(' ')[1] ?? '', 'base64').subarray(19);
+    assert.equal(key.length, 32);
+    if (key[0] === 0) return;
+  }
+  assert.fail('no key started with a zero byte');
 });

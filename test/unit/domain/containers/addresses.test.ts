@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { rememberAddresses, type Addresses } from '../../../../src/domain/containers/addresses.ts';
 import type { ContainerReport, ContainerReports } from '../../../../src/domain/containers/container-reports.ts';
 import { law } from '../../../support/laws.ts';

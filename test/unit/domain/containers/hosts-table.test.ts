@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { parseHostsTable, renderHostsTable } from '../../../../src/domain/containers/hosts-table.ts';
 import { nameAt } from '../../../../src/domain/containers/naming.ts';
 import { law } from '../../../support/laws.ts';

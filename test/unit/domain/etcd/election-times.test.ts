@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { electionTimes } from '../../../../src/domain/etcd/election-times.ts';
 import { readSettings } from '../../../../src/domain/settings.ts';
 import { law } from '../../../support/laws.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { isLinearizable, type Operation, type Value } from '../../../../src/domain/etcd/linearizability.ts';
 import { law } from '../../../support/laws.ts';
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { eventLogCapacity, recordEvent, formatEventLogEntry } from '../../../../src/domain/events/event-log.ts';
 import { createEvent, type RegentEvent } from '../../../../src/domain/events/catalog.ts';
 import type { EventLogEntry } from '../../../../src/domain/monitoring/status.ts';
@@ -20,8 +20,8 @@ describe('the event log', () => {
     assert.equal(kept.find(({ sentence }) => sentence === 'again')?.firstMs, 0);
   });
 
-  test('is bounded, has no duplicates and ends with the latest event', () => {
-    fc.assert(
+  test('is bounded, has no duplicates and ends with the latest event', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.nat(80).map(String), { minLength: 1, maxLength: 300 }), (sentences) => {
         const kept = after(sentences);
         assert.ok(kept.length <= eventLogCapacity);

@@ -1,7 +1,7 @@
 /** Tests the follower's state machine step by step, and in a model in which any response may be late, lost or an error. */
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { closing, initialRoute, parseRoute, type JupyterRoute, type GatewayReport } from '../../../../src/domain/jupyter/jupyter-route.ts';
 import {
   askAgainMs,

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { backoffMs } from '../../../../src/domain/backoff.ts';
 import { parseMasters, describeMasters } from '../../../../src/domain/mesos/masters.ts';
 import { law } from '../../../support/laws.ts';

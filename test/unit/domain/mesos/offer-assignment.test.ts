@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAssignment, assignOffers } from '../../../../src/domain/mesos/offer-assignment.ts';
 import type { ContainerReport, ContainerReports } from '../../../../src/domain/containers/container-reports.ts';
 import { fits, type PlacementOffer } from '../../../../src/domain/mesos/placement.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { ContainerReport, ContainerReports } from '../../../../src/domain/containers/container-reports.ts';
 import type { PlacementOffer } from '../../../../src/domain/mesos/placement.ts';
 import { hasSharedAgent, loadOf, nextMove } from '../../../../src/domain/mesos/spreading.ts';

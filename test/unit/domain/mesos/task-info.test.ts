@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { slotOf, taskIdOf } from '../../../../src/domain/mesos/task-id.ts';
 import { capabilities, nodeTaskInfo, type NodeTask } from '../../../../src/domain/mesos/task-info.ts';
 import { decode, encode } from '../../../../src/protocols/mesos/codec.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { assignAddress, releaseHandle, type Claim } from '../../../../src/embedded/calico/cni/ipam.ts';
 import { blockOf, isWithin, parseBlock, type Block } from '../../../../src/protocols/calico/ipam.ts';
 import { law } from '../../../support/laws.ts';
@@ -168,7 +168,7 @@ describe('address allocation', () => {
 
   law(
     'no two containers share an address, in whatever order etcd answers simultaneous requests',
-    fc.asyncProperty(requestLists, fc.scheduler(), async (requests, scheduler) => {
+    fc.property(requestLists, fc.scheduler(), async (requests, scheduler) => {
       const etcd = withPool(createMemoryEtcd((what, act) => scheduler.schedule(Promise.resolve(), what).then(act)));
       const held = new Map<string, string>();
       const work = Promise.all(
@@ -204,7 +204,7 @@ describe('address allocation', () => {
 
   law(
     'concurrent allocations for one handle are all recorded and released',
-    fc.asyncProperty(
+    fc.property(
       fc.array(fc.record({ node: fc.constantFrom('agent1', 'agent2'), id: fc.constantFrom('a', 'b') }), { minLength: 1, maxLength: 8 }),
       fc.scheduler(),
       async (requests, scheduler) => {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { ringSize, type ActorState, type FeedEvent, type KeyFrame } from '#inspector/feed-format.ts';
 import { applyEvent, emptyState, frameOf } from '#inspector/feed-state.ts';
 import { History } from '#inspector/web/model/history.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { createActor, fromPromise, setup, toPromise } from 'xstate';
 import { definitionOf } from '#inspector/definition.ts';
 import type { ActorState, FeedEvent, MachineDefinition, StateDefinition } from '#inspector/feed-format.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { CniFailure, readCall, type Environment } from '../../../../src/protocols/cni/call.ts';
 import { law } from '../../../support/laws.ts';
 import { config, environment } from './calls.ts';

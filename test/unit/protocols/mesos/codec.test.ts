@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { CodecError, decode, encode, fromJson, toJson, type Message } from '../../../../src/protocols/mesos/codec.ts';
 import { unknownFields } from '../../../../src/protocols/mesos/protobuf.ts';
 import { mesosTypesFile, renderMesosTypes } from '../../../../tools/mesos-types.ts';

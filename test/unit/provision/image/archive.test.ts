@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { planArchive, type ArchivePlan } from '../../../../src/provision/image/archive.ts';
 import { imageConfig } from '../../../../src/provision/image/image.ts';
 import { law } from '../../../support/laws.ts';

@@ -62,7 +62,9 @@ test('build and installation steps lower their priority only while a cluster run
     const nicenesses: number[] = [];
     const log = (line: string): void => void nicenesses.push(Number(line));
     await run('sh', ['-c', 'echo progress: $(nice)'], { log });
-    await Installer.run(cache.path, log, async (installer) => void (await installer.execute('nice', [])));
+    await Installer.run(cache.path, log, async (installer) => {
+      await installer.execute('nice', []);
+    });
     const expected = sockets.length === 0 ? getPriority() : Math.max(10, getPriority());
     assert.deepEqual(nicenesses, [expected, expected]);
   }

@@ -33,11 +33,11 @@ export function useSight(count: number, rowHeight: number, headHeight: number, s
           : { top, left, height, width },
       );
     };
-    if (sticksToEnd) element.scrollTop = element.scrollHeight;
+    if (sticksToEnd) element.scrollTo({ top: element.scrollHeight });
     measure();
     const observer = new ResizeObserver(() => {
       // A timeline that grows must not cover the newest rows.
-      if (sticks.current && isAtEnd.current) element.scrollTop = element.scrollHeight;
+      if (sticks.current && isAtEnd.current) element.scrollTo({ top: element.scrollHeight });
       measure();
     });
     observer.observe(element);
@@ -50,13 +50,13 @@ export function useSight(count: number, rowHeight: number, headHeight: number, s
   }, [element, rowHeight]);
   useLayoutEffect(() => {
     sticks.current = sticksToEnd;
-    if (element !== null && sticksToEnd && isAtEnd.current) element.scrollTop = element.scrollHeight;
+    if (element !== null && sticksToEnd && isAtEnd.current) element.scrollTo({ top: element.scrollHeight });
   }, [element, count, sticksToEnd]);
   useLayoutEffect(() => {
     if (element === null || shown === null) return;
     const top = shown * rowHeight;
     if (top < element.scrollTop + rowHeight || top > element.scrollTop + element.clientHeight - headHeight - 2 * rowHeight) {
-      element.scrollTop = Math.max(0, top - element.clientHeight / 2);
+      element.scrollTo({ top: Math.max(0, top - element.clientHeight / 2) });
     }
   }, [element, shown, rowHeight, headHeight]);
   const last = Math.min(count, Math.ceil((view.top + view.height) / rowHeight) + overscanRows);
