@@ -7,7 +7,7 @@
 set -eu
 here=$(cd "$(dirname "$0")" && pwd)
 lock=requirements.txt known=/dev/null wanted='jupyterlab>=4.7 cloudpickle'
-[ "${1:-}" != science ] || lock=requirements-science.txt known=$here/requirements.txt wanted='numpy pandas matplotlib'
+[ "${1:-}" != science ] || lock=requirements-science.txt known=$here/requirements.txt wanted='numpy<2.6 pandas matplotlib'
 [ "${1:-}" != widgets ] || lock=requirements-widgets.txt known=$here/requirements.txt wanted=ipywidgets
 [ "${1:-}" != uv ] || lock=requirements-uv.txt wanted=uv
 [ "${1:-}" != build ] || lock=requirements-build.txt known=$here/requirements.txt wanted=hatchling
