@@ -258,7 +258,9 @@ def _watch_shell_commands() -> None:
             return (status := system(command)), bool(status)
         with tempfile.NamedTemporaryFile() as mark:
             actions = {events: f'[[ {test} ]] && echo >{shlex.quote(mark.name)}' for events, test in TRAPS.items()}
-            status = system("".join(f"trap {shlex.quote(action)} {events}; " for events, action in actions.items()) + command)
+            script = "".join(f"trap {shlex.quote(action)} {events}; " for events, action in actions.items()) + command
+            # The shell inherits Python's ignored SIGPIPE, with which a program whose reader has finished would exit with 1 too.
+            status = system(f'exec env --default-signal=PIPE "$SHELL" -c {shlex.quote(script)}')
             return status, bool(status or mark.read(1))
 
     def record(command: str) -> Any:
