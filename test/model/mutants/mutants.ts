@@ -234,8 +234,8 @@ export const mutants: readonly Mutant[] = [
     'mesos/placement',
     'memory-ignored',
     'an offer with too little memory is taken',
-    'return offer.cpusMillis >= need.cpusMillis && offer.memMillis >= need.memMillis;',
-    'return offer.cpusMillis >= need.cpusMillis;',
+    'offer.cpusMillis >= need.cpusMillis && offer.memMillis >= need.memMillis;',
+    'offer.cpusMillis >= need.cpusMillis;',
   ),
   domain('mesos/task-id', 'generation-forgotten', 'two daemons, one after the other, give the same task ids', '-g${generation}-i', '-g0-i'),
 

@@ -58,7 +58,10 @@ test('after a quorum loss, the advice names the hosts to keep off, and to mark g
   const lost = { whole: false, state: 'serving.membership.quorumLost' };
   const adviceWith = (survivor: string | null): string => text({ ...lost, quorumLoss: { survivor, hostsToKeepOff: ['a', 'b'] } });
   assert.match(text(lost), /cannot come back, run `.\/regent recover --name ops`/);
-  assert.match(adviceWith('task-1'), /keep a and b off, then run `.\/regent recover --name ops`: etcd writes that the survivor ops-0 /);
+  assert.match(
+    adviceWith('task-1'),
+    /keep a and b off, then run `.\/regent recover --name ops`: etcd writes that neither the survivor ops-0 /,
+  );
   assert.match(adviceWith(null), /keep a and b off, then mark their agents gone in Mesos, then run .*since the newest snapshot/);
 });
 

@@ -29,8 +29,9 @@ export class ScriptedServer {
     };
     const listener = createServer({ noDelay: true }, (socket) => {
       scripted.sockets.push(socket);
+      // ssh2 opens UNIX sockets only on a server that calls itself OpenSSH.
       if (scripted.refusesConnections) socket.destroy();
-      else new ssh2.Server({ hostKeys: [scripted.hostKey] }, serve).injectSocket(socket);
+      else new ssh2.Server({ hostKeys: [scripted.hostKey], ident: 'OpenSSH_10.0' }, serve).injectSocket(socket);
     }).listen(0, '127.0.0.1');
     await once(listener, 'listening');
     scripted.port = (listener.address() as AddressInfo).port;
