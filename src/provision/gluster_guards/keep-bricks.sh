@@ -5,7 +5,8 @@
 # glusterd starts them only after a peer has answered, and `volume start` waits for every peer. So this script records the command lines
 # that glusterd used, and runs them itself. The records are part of glusterd's state: they survive a boot, and are deleted with the volume.
 run=$1 volume=$2 enter=$3
-guards=(python3 -IBS "${0%/*}/__main__.py")
+# Debian's, which GlusterFS depends on. A portable build, such as that of uv or conda, may lack os.pidfd_open.
+guards=(/usr/bin/python3 -IBS "${0%/*}/__main__.py")
 # A timed read from an empty pipe sleeps without starting a process.
 exec {empty}<> <(:)
 

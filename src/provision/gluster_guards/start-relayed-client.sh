@@ -7,7 +7,7 @@ shift 2
 
 # On an untested version, the client gets its volfile from glusterd.
 export REGENT_GLUSTERFS_VERSION=
-REGENT_GLUSTERFS_VERSION=$(python3 -IBS "${0%/*}/__main__.py")
+REGENT_GLUSTERFS_VERSION=$(/usr/bin/python3 -IBS "${0%/*}/__main__.py")
 [ $? != 3 ] || exec bash "${0%/*}/start-client.sh" 24007 "${servers[*]}" "$mount_point" "$@"
 
 rm -f "$socket"*
@@ -19,7 +19,7 @@ mount --no-mtab --make-slave "$(findmnt --noheadings --first-only --output TARGE
 
 # The client, which replaces this shell, keeps its mount while the relay restarts.
 while kill -0 $$ 2>/dev/null; do
-  python3 -IBSu /run/relay/gluster_guards/__main__.py volfile_relay "$socket" "$mount_point" "${servers[@]}"
+  /usr/bin/python3 -IBSu /run/relay/gluster_guards/__main__.py volfile_relay "$socket" "$mount_point" "${servers[@]}"
   sleep 1
 done &
 
