@@ -13,7 +13,16 @@ from .guard import Guard
 from .identity import GatewayIdentityProvider, login_of, needs_login
 from .viewers import VisibleOutputsHandler
 
-VIEWER_PERMISSIONS = {("read", "contents"), ("read", "api"), ("execute", "events")}
+VIEWER_PERMISSIONS = {
+    ("read", "api"),
+    ("read", "contents"),
+    ("execute", "events"),
+    ("read", "jupyterlab:settings"),
+    ("read", "jupyterlab:translations"),
+    # The guard gives each user their own workspaces.
+    ("read", "jupyterlab:workspaces"),
+    ("write", "jupyterlab:workspaces"),
+}
 # image/extension/logins hides the commands of the other plugins.
 EDITOR_PLUGINS = [
     "@jupyterlab/apputils-extension:announcements",
