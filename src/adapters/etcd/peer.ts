@@ -23,6 +23,8 @@ const hexadecimal = (id: string): string => BigInt(id).toString(16);
 
 const agentFor = ({ authority, certificate, privateKey }: TlsAccess, { address }: EtcdEndpoint): Agent =>
   new Agent({
+    // The peer port offers HTTP/2, but then closes the connection.
+    allowH2: false,
     maxResponseSize: maxResponseBytes,
     connect: { ca: authority, cert: certificate, key: privateKey, servername: etcdNameOf(address) },
   });
