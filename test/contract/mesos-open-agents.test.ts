@@ -34,7 +34,7 @@ async function siteWith(t: TestContext, kinds: Record<string, AgentKind>, contai
   const agents = await startAgents(t, kinds);
   const fake = await new FakeMaster().start();
   const master = { status: 200 };
-  fake.intercept = ({ path }, response) =>
+  fake.serve = (path, response) =>
     path !== '/api/v1/scheduler' &&
     Boolean(response.writeHead(path === '/api/v1' ? master.status : 403).end(JSON.stringify(agents.response)));
   const site = { mesos: fake.url, infraEtcd: [fake.url], keyFile: '', network: 'calico', image: 'node', containerizer };

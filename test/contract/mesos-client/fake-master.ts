@@ -17,6 +17,8 @@ export class FakeMaster {
   readonly requests: ReceivedCall[] = [];
   /** Overrides the response. It returns `true` if it has handled the request, and `false` for a leading master's response. */
   intercept: (received: ReceivedCall, response: ServerResponse) => boolean | Promise<boolean> = () => false;
+  /** Answers the requests that are no scheduler calls. It returns `true` if it has handled the request. */
+  serve: (path: string, response: ServerResponse) => boolean = () => false;
   /** The subscription streams, newest last. */
   readonly streams: ServerResponse[] = [];
   url = '';
@@ -66,6 +68,7 @@ export class FakeMaster {
   async #handle(request: IncomingMessage, response: ServerResponse): Promise<void> {
     const chunks: Buffer[] = [];
     for await (const chunk of request) chunks.push(chunk as Buffer);
+    if (this.serve(request.url ?? '', response)) return;
     this.#encoding = request.headers['content-type'] === mediaTypes.json ? 'json' : 'protobuf';
     const call = decode('scheduler.Call', Buffer.concat(chunks), this.#encoding) as SchedulerCall;
     const received = { call, headers: request.headers, path: request.url ?? '' };

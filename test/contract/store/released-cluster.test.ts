@@ -97,7 +97,8 @@ test('the state directory of 0.6.0 is due to move to a folder, and gives its egr
 
 test('the state directory of 0.7.0 gives its defaults and its data folders', () => {
   const { defaults, folders } = openStateDirectory('0.7.0');
-  assert.deepEqual(defaults, readerOf('0.7.0')('settings.json').defaults);
+  const { 'etcd-fsync': _retired, checkpoints: _former, ...kept } = readerOf('0.7.0')('settings.json').defaults;
+  assert.deepEqual(defaults, kept);
   assert.deepEqual(folders, openStateDirectory('0.6.0').folders);
 });
 
@@ -117,11 +118,11 @@ test('the state directory of 0.7.0 leads to the files in its storage folder', (t
   assert.equal(readFileSync(`${shareOf({ ...cluster, storage }).folder}/home/kept.txt`, 'utf8'), 'home\n');
 });
 
-test('the state directory of 0.8.0 gives its data folders, and its defaults without the retired cache mode', () => {
+test('the state directory of 0.8.0 gives its data folders, and its defaults without the retired ones', () => {
   const { cluster, defaults, folders } = openStateDirectory('0.8.0');
   requireKnownFormat('stateFolder', formatOf(cluster ?? assert.fail('no description')), 'the fixture');
-  assert.deepEqual({ ...defaults, 'share-cache': 'buffered' }, readerOf('0.8.0')('settings.json').defaults);
-  assert.equal(defaults?.['share-cache'], undefined);
+  const { 'share-cache': _mode, 'etcd-fsync': _retired, checkpoints: _former, ...kept } = readerOf('0.8.0')('settings.json').defaults;
+  assert.deepEqual(defaults, kept);
   assert.deepEqual(folders, openStateDirectory('0.6.0').folders);
 });
 
