@@ -41,6 +41,8 @@ class Operation(NamedTuple):
     target: str | None = None
     # For a restore under another name, the file whose restrictions also apply.
     original: str | None = None
+    # For a restore, whether the version's file was restricted when it was deleted.
+    was_restricted: bool = False
 
 
 class Fault(NamedTuple):
@@ -137,9 +139,13 @@ class Comparison(ExitStack):
         # A deletion that was moved to the trash may be one that this user cannot read.
         must_succeed = version.blob and (is_free or is_writable) and not fault
         with privileged():
-            is_restricted = os.path.exists(version.path) and not os.stat(version.path).st_mode & stat.S_IROTH
+            exists = os.path.exists(version.path)
+            is_restricted = exists and not os.stat(version.path).st_mode & stat.S_IROTH
         operation = Operation("restore", target, lambda ours: ours.restore_version(version.path, str(version.id), target))
         has_original = is_restricted and version.blob and not version.deletion
+        if version.blob and (version.deletion or not exists):
+            last = max((each for each in self.versions(version.path) if each.deletion == version.deletion), default=version)
+            operation = operation._replace(was_restricted=not last.mode & stat.S_IROTH)
         status, steps = self.apply(operation._replace(original=version.path if has_original else None), fault)
         assert not (must_succeed and status), f"the restore was refused with {status}"
         if status is None and content is not None:
@@ -291,8 +297,9 @@ class Comparison(ExitStack):
         for path, content in files_in(after).items():
             if path not in before and (operation.kind == "restore" or "-before-" in path) and content not in self._foreign:
                 is_private_copy = "-before-" in path and after[path].mode == "-rw-------"
-                if operation.original and "-before-" not in path:
-                    assert not os.stat(path).st_mode & 0o077 & ~os.stat(operation.original).st_mode, f"{path} is more open than its file"
+                if (operation.original or operation.was_restricted) and "-before-" not in path:
+                    allowed = os.stat(operation.original).st_mode if operation.original else ~stat.S_IROTH
+                    assert not os.stat(path).st_mode & 0o077 & ~allowed, f"{path} is more open than its file"
                     assert ME != 0 or any(who_may_use(path) <= each for each in self._access[content]), f"{path} has gained access"
                 else:
                     assert is_private_copy or who_may_use(path) in self._access[content], f"{path} has returned with other access"

@@ -90,6 +90,23 @@ def test_a_version_under_another_name_is_as_restricted_as_it_was_and_as_its_file
     assert (Path("d/b").read_bytes(), os.stat("d/b").st_mode & 0o777) == (b"second", expected)
 
 
+@pytest.mark.parametrize("deleted", ["d/a", "d", None])
+@pytest.mark.parametrize("target", ["d/a", "b"])
+@pytest.mark.parametrize(("former", "last", "expected"), [(0o644, 0o600, 0o600), (0o664, 0o640, 0o640), (0o640, 0o644, 0o640)])
+def test_a_version_of_a_deleted_file_is_as_restricted_as_that_file_was_last(world, deleted, target, former, last, expected):
+    os.chmod("d/a", former)
+    for content in (b"second", b"third"):
+        world.apply(comparison.save("d/a", content))
+    os.chmod("d/a", last)
+    if deleted:
+        world.apply(comparison.delete(deleted))
+    else:
+        world.apply(comparison.save("d/a", b"fourth"))
+        sh("rm d/a")
+    world.restore(world.versions("d/a")[1], target)
+    assert (Path(target).read_bytes(), os.stat(target).st_mode & 0o777) == (b"second", expected)
+
+
 def test_a_link_cannot_be_renamed_over_its_own_target(world):
     os.symlink("a", "d/link")
     assert world.apply(comparison.rename("d/link", "d/a"))[0] == 409

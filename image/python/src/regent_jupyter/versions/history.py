@@ -12,6 +12,7 @@ from regent_jupyter.container.share import is_outage
 from regent_jupyter.contents.access import Access, access_of, attributes_of, decode, recorded_access
 from regent_jupyter.contents.aside import set_aside
 from regent_jupyter.contents.atomic import Previous
+from regent_jupyter.contents.paths import mode_of
 from regent_jupyter.contents.stream import Content, pieces_of
 from regent_jupyter.contents.trees import remove_if_present, status_of
 
@@ -171,6 +172,18 @@ class History:
             return open(self.store.objects.path(version.blob) if version.blob else self.deleted.locate(index, version), "rb")
         raise DamagedError
 
+    def latest_access(self, version: Version) -> Access | None:
+        """Returns the last known access of a version's file. A deleted one is unrelated to the file that has its name now."""
+        if not version.deletion and mode_of(file := os.path.join(self._root, version.path)):
+            return access_of(file)
+        with self.store.open() as index:
+            deletion = index.versions.get(version.deletion)
+            if deletion and (found := self.store.trash.find(deletion, version.path)) and stat.S_ISREG(found[1].st_mode):
+                return recorded_access(found[1], attributes_of(found[0]))
+            own = (each for each in index.versions.values() if each.blob and (each.path, each.deletion) == (version.path, version.deletion))
+            newest = max(own, default=None)
+        return _access_of_blob(newest) if newest else None
+
     def read(self, version: Version) -> bytes:
         with self.open(version) as file:
             return b"".join(pieces(version, file))
@@ -255,5 +268,9 @@ def pieces(version: Version, file: IO[bytes]) -> Iterator[bytes]:
 
 def former_access(version: Version, file: IO[bytes]) -> Access:
     if version.blob:
-        return decode(version.access) if version.access else Access(version.mode)
+        return _access_of_blob(version)
     return recorded_access(os.fstat(file.fileno()), attributes_of(file.fileno()))
+
+
+def _access_of_blob(version: Version) -> Access:
+    return decode(version.access) if version.access else Access(version.mode)

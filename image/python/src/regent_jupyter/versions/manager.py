@@ -19,7 +19,7 @@ import regent
 from regent_checkpoint import room
 from regent_jupyter.container import data
 from regent_jupyter.container.settings import versions_bytes
-from regent_jupyter.contents.access import Access, access_of, narrowed
+from regent_jupyter.contents.access import Access, narrowed
 from regent_jupyter.contents.aside import restore_file
 from regent_jupyter.contents.atomic import KeepPrevious, Previous
 from regent_jupyter.contents.checkpoints import AtomicCheckpoints
@@ -175,9 +175,9 @@ class VersionedContentsManager(AtomicContentsManager):
         modified_s = version.modified_s if version.is_deleted_outside else None
         with creating_parents(self._get_os_path(target), partial(self.history.deleted.folder_access, version)):
             access = None if mode_of(self._get_os_path(target)) else former_access(version, file)
-            # The file may have been restricted since. A deleted one is unrelated to the file that has its name now.
-            if access and version.blob and not version.deletion and mode_of(original := self._get_os_path(version.path)):
-                access = narrowed(access, access_of(original))
+            # The file may have been restricted since.
+            if access and version.blob and (latest := self.history.latest_access(version)):
+                access = narrowed(access, latest)
             return restore_file(self.root_dir, target, pieces(version, file), keep, access, modified_s)
 
     async def purge_history(self, path: str) -> None:
