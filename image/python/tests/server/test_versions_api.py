@@ -4,6 +4,7 @@ import pytest
 from tornado.httpclient import HTTPClientError
 
 from regent_jupyter.jobs import files
+from regent_jupyter.versions.manager import VersionedContentsManager
 
 
 async def test_a_version_is_listed_compared_and_restored_and_the_replaced_content_is_kept(api, save, notebooks):
@@ -49,3 +50,20 @@ async def test_a_deleted_file_is_listed_in_its_folder_and_returns_with_its_bytes
     await api("POST", "regent/versions/restore", path="a.bin", id=deleted["id"])
     assert file.read_bytes() == bytes(range(256))
     assert (await api("GET", "regent/versions", path=""))["versions"] == []
+
+
+# Without a kernel supervisor, the manager of kept outputs cannot finish a purge.
+@pytest.mark.parametrize("jp_server_config", [{"ServerApp": {"contents_manager_class": VersionedContentsManager}}])
+@pytest.mark.parametrize("purged", ["d", "d/key", "link", "folder-link/key"])
+async def test_a_purge_removes_the_versions_of_a_file_under_all_of_its_names(api, save, notebooks, purged):
+    (notebooks / "d").mkdir()
+    await save("d/key", "secret")
+    (notebooks / "link").symlink_to("d/key")
+    (notebooks / "folder-link").symlink_to("d")
+    names = ["d/key", "link", "folder-link/key", "d2"]
+    for name in names:
+        for text in (f"secret in {name}", "clean"):
+            await save(name, text)
+    await api("DELETE", "regent/versions", path=purged)
+    assert [name for name in names if (await api("GET", "regent/versions", path=name))["versions"]] == ["d2"]
+    assert (notebooks / "link").read_text() == "clean"

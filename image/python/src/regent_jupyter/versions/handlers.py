@@ -2,7 +2,7 @@
 The routes under api/regent for the JupyterLab plugin and `regent versions`. Each takes `path` in its query.
 
     GET     versions                       its versions and what was deleted below it, newest first
-    DELETE  versions[?id]                  purges its history, or one version
+    DELETE  versions[?id]                  purges its history, also under symbolic links to it, or one version
     GET     versions/diff?id[&against]     compares a version with another, or with the file; with `view=sections`, `sections` has
                                            the differences side by side, if possible, instead of `diff`
     POST    versions/restore?id[&to]       restores a version, by default in place; `replacedCopy` names a copy of the replaced
@@ -84,9 +84,12 @@ class VersionsHandler(_Handler):
         path, version_id = self.file_path(), self.optional("id")
         with http_errors(f'purge "{path}"'):
             is_known = await self.manager.in_history_thread(self.manager.history.is_known, path)
+            others = await self.manager.in_history_thread(self.manager.history.other_names, path) if version_id is None else []
         await (self.manager.purge_history(path) if version_id is None else self.manager.purge_version(path, version_id))
+        for other in others:
+            await self.manager.purge_history(other)
         # A mistyped name must not look purged. This comes last, because a subclass of the manager may hold data of its own.
-        if not is_known:
+        if not (is_known or others):
             raise HTTPError(404, f'"{path}" does not exist and has no versions')
         self.finish({"path": path})
 

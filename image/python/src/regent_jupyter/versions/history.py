@@ -5,6 +5,7 @@ import stat
 import threading
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, nullcontext, suppress
+from functools import cache
 from typing import IO
 
 from regent_jupyter.container.author import author
@@ -163,6 +164,20 @@ class History:
             return True
         with self.store.open() as index:
             return any(is_within(version.path, path) for version in index.versions.values())
+
+    def other_names(self, top: str) -> list[str]:
+        """Returns the paths outside `top` under which symbolic links let a file at or below it have versions."""
+        root = os.path.realpath(self._root)
+        real_folder = cache(lambda folder: os.path.realpath(os.path.join(root, folder)))
+
+        def resolved(path: str) -> str:
+            file = os.path.join(real_folder(os.path.dirname(path)), os.path.basename(path))
+            return os.path.realpath(file) if os.path.islink(file) else file
+
+        with self.store.open() as index:
+            paths = {each.path for each in index.versions.values() if not (each.deletion or is_within(each.path, top))}
+        real_top = real_folder(top)
+        return sorted(path for path in paths if is_within(resolved(path), real_top))
 
     def open(self, version: Version) -> IO[bytes]:
         """Opens a version's stored file, to be read with `pieces`. The file stays readable if the version is removed."""
