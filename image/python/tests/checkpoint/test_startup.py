@@ -9,6 +9,8 @@ from pathlib import Path
 import pytest
 from support.checkpoint_kernel import LOAD, TRUST_NOTEBOOK, listed
 
+from regent_jupyter.container.kernel_threads import with_working_threads
+
 
 @pytest.fixture
 def own_environment(node):
@@ -32,6 +34,15 @@ def test_a_planned_move_carries_variables_over_once_without_the_extension(node):
     kernel.save()
     assert listed(kernel.fail_over()) == {"lazy"}
     assert (kernel.value("data"), os.listdir(node.folder)) == ([1], [])
+
+
+def test_every_kernel_reports_its_threads(node):
+    kernel = node.kernel("import os, threading")
+    pid = kernel.value("os.getpid()")
+    kernel.run("done = threading.Event(); threading.Thread(target=done.wait).start()")
+    assert with_working_threads([os.getpid(), pid]) == [pid]
+    kernel.run("done.set(); [each.join() for each in threading.enumerate() if each.name.endswith('(wait)')]")
+    assert with_working_threads([pid]) == []
 
 
 def test_the_setting_turns_checkpoints_on_until_the_extension_is_unloaded(node):

@@ -2,6 +2,7 @@
 
 import asyncio
 import json
+from pathlib import Path
 
 import pytest
 from support.served_kernels import CONFIG, Script
@@ -56,3 +57,28 @@ async def test_a_program_that_a_finished_cell_has_started_is_busy_but_an_idle_po
     await notebook.execute(f"pools[0].apply_async(exec, [{work!r}])")
     await await_programs("worker")
     await notebook.execute("for pool in pools: pool.terminate()")
+
+
+@pytest.mark.usefixtures("links")
+async def test_a_thread_of_a_finished_cell_is_busy_but_a_daemon_thread_or_an_idle_worker_is_not(api, jp_ws_fetch, sockets, monkeypatch):
+    monkeypatch.setattr(link, "SOCKET", f"{sockets}/supervisor")
+    kernel = (await api("POST", "kernels", {}))["id"]
+    await (notebook := Script("kernels", kernel, jp_ws_fetch)).connect()
+    idle, label = {"id": kernel, "notebook": None, "busy": False}, f"a thread in {kernel}"
+    await notebook.execute(f"import sys; sys.path.append({str(Path(command.__file__).parents[2])!r})")
+    await notebook.execute("%load_ext regent_jupyter.container.kernel_threads")
+    await notebook.execute("""
+from concurrent.futures import ProcessPoolExecutor, ThreadPoolExecutor
+from threading import Event, Thread
+(processes := ProcessPoolExecutor(1)).submit(int).result()
+threads, end = ThreadPoolExecutor(1), Event()
+Thread(target=Event().wait, daemon=True).start()
+Worker = type("Worker", (Thread,), {"__module__": "package"})
+Worker(target=end.wait).start()
+""")
+    for start in ("Thread(target=done.wait).start()", "threads.submit(done.wait)", "Worker(target=lambda: done.wait()).start()"):
+        await notebook.execute(f"done = Event(); {start}")
+        await await_listing(kernel, f" in {kernel}", [idle, {"id": label, "notebook": label, "busy": True, "isProgram": True}])
+        await notebook.execute("done.set()")
+        await await_listing(kernel, f" in {kernel}", [idle])
+    await notebook.execute("end.set(); processes.shutdown()")

@@ -1,6 +1,6 @@
 """
-Finds the programs that users run in terminals, in SSH logins, below an idle kernel and in the background. The planned removal of this
-container waits for them. A program is named without its arguments, which may hold secrets.
+Finds the programs that users run in terminals, in SSH logins, below an idle kernel and in the background, and an idle kernel's threads. The
+planned removal of this container waits for them. A program is named without its arguments, which may hold secrets.
 """
 
 import os
@@ -11,6 +11,8 @@ from contextlib import suppress
 from itertools import pairwise
 from pathlib import Path
 from typing import NamedTuple
+
+from regent_jupyter.container.kernel_threads import with_working_threads
 
 SHELLS = {"bash", "sh", "dash", "zsh", "fish", "ksh", "mksh", "csh", "tcsh"}
 OPTIONS_WITH_VALUE = {b"--rcfile", b"--init-file", b"-o", b"-O"}
@@ -58,7 +60,20 @@ def running_programs(owners: Owners) -> list[str]:
         with suppress(FileNotFoundError, ProcessLookupError):
             if (place := _place(process, processes, owners)) and _is_working(process):
                 names[place].append(process.name)
+    # A kernel's command may be a wrapper, which starts the kernel as its descendant.
+    kernels = {pid: kernel for pid in processes if (kernel := _kernel_above(pid, processes, owners)) is not None}
+    for pid in with_working_threads(kernels):
+        names[str(owners.children[kernels[pid]])].insert(0, "a thread")
     return [f"{name} in {place}" for place, found in names.items() for name in _most_telling(found)]
+
+
+def _kernel_above(pid: int, processes: Mapping[int, Process], owners: Owners) -> int | None:
+    """Returns the idle kernel that is the process or one of its ancestors."""
+    for _ in processes:
+        if pid in owners.kernels or pid not in processes:
+            break
+        pid = processes[pid].parent
+    return pid if pid in owners.kernels and pid in owners.children else None
 
 
 def _most_telling(names: list[str]) -> list[str]:

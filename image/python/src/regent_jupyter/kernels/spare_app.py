@@ -30,6 +30,7 @@ PRELOADED = (
     "regent_checkpoint.session",
     "regent_history",
     "regent_remount",
+    "regent_jupyter.container.kernel_threads",
     "regent_jupyter.container.refusals",
 )
 # What `IPKernelApp.initialize` may use before the pause. None of it depends on the notebook. The first was removed in 7.4.

@@ -25,6 +25,7 @@ _TERMINAL_SOCKET = "jupyter_server_terminals.handlers:TermSocket"
 _SHELL = "IPython.core.interactiveshell"
 
 PRIVATE = (
+    Use("container.kernel_threads", "sys", "_current_frames"),
     Use("dashboards.handler", "tornado.web:RequestHandler", "_finished _new_cookie"),
     Use("jobs.background", "asyncio:Task", "_log_traceback"),
     Use("jobs.background", "concurrent.futures:Future", "_exception"),
