@@ -6,6 +6,4 @@ export const configLimits = {
   /** Per setting, after aliases are expanded. */
   listItems: 1_000,
   valueLength: 8_192,
-  /** How long a named pipe may be without a writer. */
-  pipeWriterMs: 2_000,
 } as const;

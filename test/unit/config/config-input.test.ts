@@ -344,6 +344,7 @@ describe('a file', () => {
     ['50 unknown keys', Array.from({ length: 50 }, (_, k) => `k${k}: 1\n`).join(''), /"k4".*\n {2}and 45 more/],
     ['a long key', `? ${'x'.repeat(100_000)}\n: 1`, /unknown key "x+…"/],
     ['binary data', Buffer.from([0x7f, 0x45, 0, 0, 1]), /not a text file/],
+    ['UTF-16 that has no byte order mark', Buffer.from('nodes: 5', 'utf16le'), /UTF-16 with a byte order mark/],
   ];
   for (const [what, content, message] of refused) test(`with ${what} is refused`, () => assertRefused(() => fromFile(content), message));
 
@@ -368,13 +369,13 @@ describe('a file', () => {
     assertRefused(() => fromFile('ssh-usr: a'), /Did you mean "ssh-user"/);
   });
 
-  test('may be UTF-8 or UTF-16, with or without a byte order mark, with any line ending', () => {
-    for (const mark of ['', '\uFEFF'])
-      for (const end of ['\n', '\r\n', '\r']) {
-        const text = `${mark}nodes: 5${end}key-file: /密钥${end}`;
-        for (const bytes of [Buffer.from(text), Buffer.from(text, 'utf16le'), Buffer.from(text, 'utf16le').swap16()])
-          assert.deepEqual(fromFile(bytes), { ...readSettings([]), nodes: 5, keyFile: '/密钥' });
-      }
+  test('may be UTF-8, or UTF-16 with a byte order mark, with any line ending', () => {
+    for (const end of ['\n', '\r\n', '\r']) {
+      const text = `nodes: 5${end}key-file: /密钥${end}`;
+      const utf16 = (): Buffer => Buffer.from(`\uFEFF${text}`, 'utf16le');
+      for (const content of [text, `\uFEFF${text}`, utf16(), utf16().swap16()])
+        assert.deepEqual(fromFile(content), { ...readSettings([]), nodes: 5, keyFile: '/密钥' });
+    }
   });
 
   test('keeps the meaning that it had in earlier releases', () => {
@@ -407,9 +408,8 @@ describe('a file', () => {
     assert.equal(read({ config }).keyFile, join(root, 'work/k'));
   });
 
-  test('that is missing, a directory, an endless device or a pipe without a writer is refused', () => {
-    execFileSync('mkfifo', ['pipe']);
-    for (const [config, message] of Object.entries({ missing: /no such file/, '.': /directory/, '/dev/zero': /limit/, pipe: /is empty/ }))
+  test('that is missing, a directory or an endless device is refused', () => {
+    for (const [config, message] of Object.entries({ missing: /no such file/, '.': /directory/, '/dev/zero': /limit/ }))
       assertRefused(() => read({ config }), message);
   });
 });
