@@ -3,11 +3,13 @@
  * The text is a requirements file again. Markers, hashes and variables stay in it for pip to evaluate.
  */
 import { hash } from 'node:crypto';
-import { closeSync, existsSync, openSync, readFileSync, readSync, realpathSync, statSync } from 'node:fs';
+import { existsSync, readFileSync, realpathSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { UsageError, errorMessageOf } from '../../domain/errors.ts';
 import { excerpt } from '../../domain/settings/messages.ts';
+import { isFile } from '../../util/files.ts';
+import { readTextFile } from '../../util/text-file.ts';
 
 /** pip takes constraints only from a second file, so the text carries them as comments. */
 const constraintMark = '#regent-constraint: ';
@@ -93,7 +95,7 @@ function expandOption(line: string, letter: string, value: string, source: Sourc
   source.budget.includes -= 1;
   if (source.budget.includes < 0) throw new LimitExceeded(`${limits.includes} includes`);
   const text = readText(path, `${source.place}: "${line}" in ${source.path}`, source.budget);
-  const parents = [...source.parents, isRegular(source.path) ? realpathSync(source.path) : source.path];
+  const parents = [...source.parents, isFile(source.path) ? realpathSync(source.path) : source.path];
   if (parents.includes(realpathSync(path)))
     throw new UsageError(`${source.place}: ${path} includes itself`, { next: `Remove "${line}" from ${source.path}.` });
   return expand(text, { ...source, path, isConstraint: letter === 'c', parents });
@@ -145,38 +147,17 @@ function logicalLines(text: string): readonly string[] {
   return lines.filter((line) => line !== '');
 }
 
-const isRegular = (path: string): boolean => statSync(path).isFile();
-
-/** The size of a pipe is unknown until it is read. */
-function readAtMost(path: string, maxBytes: number): Buffer {
-  const descriptor = openSync(path, 'r');
-  try {
-    const buffer = Buffer.allocUnsafe(maxBytes);
-    let length = 0;
-    for (let count = 1; count > 0 && length < maxBytes; length += count) count = readSync(descriptor, buffer.subarray(length));
-    return buffer.subarray(0, length);
-  } finally {
-    closeSync(descriptor);
-  }
-}
-
 function readText(path: string, place: string, budget: Source['budget']): string {
-  let bytes: Buffer;
+  let text: string | null;
   try {
-    if (statSync(path).isCharacterDevice() && !['/dev/stdin', '/dev/null'].includes(path)) throw new Error('it is a device');
-    bytes = readAtMost(path, budget.bytes + 1);
+    text = readTextFile(path, budget.bytes);
   } catch (cause) {
     throw new UsageError(`${place}: ${path} cannot be read (${errorMessageOf(cause)})`, {
       cause,
-      next: 'Pass a file with one package per line.',
+      next: 'Pass a UTF-8 file with one package per line.',
     });
   }
-  budget.bytes -= bytes.length;
-  if (budget.bytes < 0) throw new LimitExceeded(`${limits.sizeMib} MiB`);
-  const [first, second] = bytes;
-  const isBigEndian = first === 0 || (first === 0xfe && second === 0xff);
-  const isUtf16 = isBigEndian || second === 0 || (first === 0xff && second === 0xfe);
-  const text = isUtf16 ? new TextDecoder(isBigEndian ? 'utf-16be' : 'utf-16le').decode(bytes) : bytes.toString();
-  if (text.includes('\0')) throw new UsageError(`${place}: ${path} is not a text file in UTF-8 or UTF-16`, { next: 'Save it as UTF-8.' });
+  if (text === null) throw new LimitExceeded(`${limits.sizeMib} MiB`);
+  budget.bytes -= text.length;
   return text;
 }

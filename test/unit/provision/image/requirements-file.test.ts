@@ -34,9 +34,10 @@ test('constraints stay constraints, also when the result is read again, as after
   assert.equal(read({ 'r.txt': text }), text);
 });
 
-test('UTF-16 is decoded, with or without a byte order mark', () => {
-  const encodings = ['\uFEFFsix\r\n', 'six\r\n'].flatMap((text) => [Buffer.from(text, 'utf16le'), Buffer.from(text, 'utf16le').swap16()]);
-  for (const bytes of encodings) {
+test('UTF-16 is decoded by its byte order mark, and refused without one', () => {
+  const inBothOrders = (text: string): Buffer[] => [Buffer.from(text, 'utf16le'), Buffer.from(text, 'utf16le').swap16()];
+  for (const bytes of inBothOrders('six\r\n')) assert.throws(() => read({ 'r.txt': bytes }), /r\.txt .*UTF-16 with a byte order mark/);
+  for (const bytes of inBothOrders('\uFEFFsix\r\n')) {
     assert.equal(read({ 'r.txt': bytes }), 'six\r\n');
     assert.equal(read({ 'r.txt': '\uFEFF-r base.txt\r\n', 'base.txt': bytes }), 'six\n');
   }
@@ -55,7 +56,7 @@ test('a missing include, a cycle, a source build and a binary file are refused b
   for (const line of ['-e .', '.', '.[dev]', './src', 'a-1.tar.gz', 'a @ git+https://example.org/a.git@main'])
     assert.throws(() => read({ 'r.txt': line }), /needs a source build/, line);
   assert.throws(() => read({ 'r.txt': 'PK\x03\x04\0\0' }), /not a text file/);
-  assert.throws(() => readRequirements('/dev/zero', '--requirements'), /cannot be read/);
+  assert.throws(() => readRequirements('/dev/zero', '--requirements'), /exceeds the limit/);
 });
 
 test('a line that is no requirement is refused with the name of its file', () => {
