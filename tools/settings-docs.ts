@@ -84,8 +84,7 @@ A relative path in a file starts at the file's directory; in an option, a variab
 always used the working directory, and took \`~\` literally. A path that exists only by that rule still works, with a warning. If both
 exist, the new one is used, except for \`key-file\`: the cluster's secrets need the old key.
 
-The file is UTF-8, or UTF-16 with a byte order mark. The limits are ${configLimits.fileKib} KiB and ${configLimits.tokens} YAML tokens per file,
-and ${configLimits.valueLength} characters and ${configLimits.listItems} list items per value.
+The file is UTF-8, or UTF-16 with a byte order mark. The limits are ${configLimits.fileKib} KiB per file and ${configLimits.valueLength} characters per value.
 
 ## Removed settings
 

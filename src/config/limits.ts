@@ -1,9 +1,10 @@
-/** Bounds on configuration input, so that any file is accepted or refused quickly. */
+/** Bounds on configuration input, so that a wrong file is refused quickly. */
 export const configLimits = {
   fileKib: 256,
-  /** YAML tokens other than comments and white space. The parser's time and stack depth grow with them. */
-  tokens: 4_000,
+  /** Per setting: how often one YAML anchor may be expanded. */
+  aliases: 100,
+  /** An alias can put a list into another, or into itself. */
+  listDepth: 4,
   /** Per setting, after aliases are expanded. */
-  listItems: 1_000,
   valueLength: 8_192,
 } as const;

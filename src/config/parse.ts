@@ -1,6 +1,6 @@
 /** Parses the YAML of a configuration file into text per setting, with line numbers. */
-import { CST, isAlias, isMap, isScalar, isSeq, Lexer, parseAllDocuments, type Alias, type Document, type Scalar } from 'yaml';
-import { UsageError } from '../domain/errors.ts';
+import { isMap, isScalar, parseAllDocuments, visit, type Document, type ParsedNode, type Scalar } from 'yaml';
+import { UsageError, errorMessageOf } from '../domain/errors.ts';
 import { settingSpecs, type SettingSpec } from '../domain/settings.ts';
 import { excerpt, suggestSetting } from '../domain/settings/messages.ts';
 import { findRetired, refuseRetired } from '../domain/settings/retired.ts';
@@ -33,6 +33,8 @@ export function parseConfig(file: string, text: string, isGenerated = false): Re
   const document = parseYaml(file, text);
   if (document === undefined) return entries;
   if (!isMap(document.contents)) throw new UsageError(`${file}: not a mapping of settings`, { next });
+  // `toJS` then returns the scalars themselves, which keep their source text.
+  visit(document, { Scalar: (_, scalar) => void (scalar.value = scalar.clone()) });
   const items = document.contents.items.map(({ key, value }) => {
     const flag = isScalar(key) ? String(key.source) : text.slice(key.range[0], key.range[1]);
     return { flag, value, offset: key.range[0], spec: settingSpecs.find((each) => each.flag === flag) };
@@ -81,14 +83,6 @@ function unknownKeys(file: string, text: string, keys: readonly { readonly flag:
 function parseYaml(file: string, text: string): Document.Parsed | undefined {
   // A failed pipe or a truncated file must not select the default cluster.
   if (text.trim() === '') throw new UsageError(`${file} is empty`, { next: 'Add a setting, such as `nodes: 3`, or omit --config.' });
-  let tokens = 0;
-  for (const token of new Lexer().lex(text)) {
-    if (!['comment', 'space', 'newline', 'scalar'].includes(CST.tokenType(token) ?? '')) tokens += 1;
-    if (tokens > configLimits.tokens)
-      throw new UsageError(`${file} exceeds the size limit of ${configLimits.tokens} YAML tokens`, {
-        next: 'Check that --config names the right file.',
-      });
-  }
   let documents: readonly Document.Parsed[];
   try {
     documents = parseAllDocuments(text, { prettyErrors: false, uniqueKeys: false });
@@ -116,37 +110,28 @@ const keywordOf = ({ value, source = '' }: Scalar): ConfigEntry['keywords'] =>
   value === null || typeof value === 'boolean' ? [{ source, value }] : [];
 
 /** Expands aliases and flattens lists. */
-function scalarsOf(value: unknown, document: Document, spec: SettingSpec, place: string): readonly Scalar[] {
+function scalarsOf(node: ParsedNode | null, document: Document, spec: SettingSpec, place: string): readonly Scalar[] {
   const refuse = (problem: string): never => {
     throw new UsageError(`${place}: ${problem}`, { next: `Give ${spec.allowed}.` });
   };
-  const expected = spec.isList === true ? 'expected a list of values' : 'expected a single value';
-  // Cache the targets, because resolving an alias searches the whole document.
-  const targets = new Map<Alias, unknown>();
-  const scalars: Scalar[] = [];
-  const pending = [value];
-  let length = 0;
-  for (let visited = 0; pending.length > 0; visited += 1) {
-    if (visited > configLimits.listItems) refuse(`exceeds the limit of ${configLimits.listItems} list items`);
-    const node = pending.pop();
-    if (isAlias(node)) {
-      if (!targets.has(node)) targets.set(node, node.resolve(document) ?? refuse(`"*${excerpt(node.source)}" is an undefined YAML alias`));
-      pending.push(targets.get(node));
-    } else if (isSeq(node)) {
-      if (spec.isList !== true && node.items.length !== 1) refuse(`${expected}, found a list`);
-      pending.push(...node.items.toReversed());
-    } else if (!isScalar(node)) {
-      if (node !== null) refuse(`${expected}, found a mapping`);
-    } else {
-      if (typeof node.value === 'object' && node.value !== null) refuse(`${expected}, found binary data or a date`);
-      if (typeof node.value === 'boolean' && spec.isPath !== undefined && spec.normalize === undefined)
-        refuse('expected a path, found a boolean');
-      length += node.source?.length ?? 0;
-      if (length > configLimits.valueLength) refuse(`exceeds the limit of ${configLimits.valueLength} characters`);
-      scalars.push(node);
-    }
+  if (node === null) return [];
+  let items: readonly unknown[];
+  try {
+    items = [node.toJS(document, { mapAsMap: true, maxAliasCount: configLimits.aliases })].flat(configLimits.listDepth);
+  } catch (error) {
+    const [, alias] = /^Unresolved alias.*?: (.*)/.exec(errorMessageOf(error)) ?? [];
+    return refuse(alias === undefined ? 'exceeds the limit on YAML aliases' : `"*${excerpt(alias)}" is an undefined YAML alias`);
   }
-  return scalars;
+  const expected = spec.isList === true ? 'expected a list of values' : 'expected a single value';
+  if (spec.isList !== true && items.length !== 1) refuse(`${expected}, found a list`);
+  return items.map((item) => {
+    if (Array.isArray(item)) refuse(`exceeds the limit of ${configLimits.listDepth} nested lists`);
+    if (!isScalar(item)) return refuse(`${expected}, found a mapping`);
+    if (typeof item.value === 'object' && item.value !== null) refuse(`${expected}, found binary data or a date`);
+    if (typeof item.value === 'boolean' && spec.isPath !== undefined && spec.normalize === undefined)
+      refuse('expected a path, found a boolean');
+    return item;
+  });
 }
 
 /** Text that YAML reads as a number, such as `1.10`, stays as it was typed. */

@@ -332,12 +332,14 @@ describe('a file', () => {
     ['two documents', 'nodes: 3\n---\nnodes: 5', /line 2: .*one YAML document/],
     ['assignments', 'nodes=3', /not a mapping/],
     ['nothing', '\n', /is empty/],
-    ['an undefined alias', 'host-names: *.example.org', /key host-names .*alias/],
+    ['an undefined alias', 'host-names: *.example.org', /key host-names .*"\*\.example\.org" is an undefined YAML alias/],
     ['an alias bomb', bomb, /key host-names .*limit/],
     ['an alias cycle', 'host-names: &a [*a]', /key host-names .*limit/],
-    ['deep nesting', `image: ${'['.repeat(100_000)}`, /limit/],
+    ['deep nesting', `image: ${'['.repeat(100_000)}`, /nested too deeply/],
+    ['deep block nesting before another key', `image:\n${'- '.repeat(20_000)}x\nnodes: 3`, /nested too deeply/],
+    ['a list of 5,000 items', `host-names: [${'a, '.repeat(5_000)}]`, /key host-names .*limit of 8192/],
     ['deep block nesting', `image:\n${'- '.repeat(1_900)}x`, /line \d/],
-    ['10,000 keys', Array.from({ length: 10_000 }, (_, k) => `k${k}: 1\n`).join(''), /limit/],
+    ['10,000 keys', Array.from({ length: 10_000 }, (_, k) => `k${k}: 1\n`).join(''), /10000 unknown keys/],
     ['100,000 keys', Array.from({ length: 100_000 }, (_, k) => `k${k}: 1\n`).join(''), /limit of 256 KiB/],
     ['a value of 5 MB', `name: ${'x'.repeat(5e6)}`, /limit of 256 KiB/],
     ['two unknown keys', 'memory: 1\nnodes: 3\nzebra: 1', /2 unknown keys\n.*line 1: "memory".*"mem"\?\n.*line 3: "zebra"/],
@@ -384,6 +386,12 @@ describe('a file', () => {
     const expected = { ...readSettings([]), nodes: 5, agents: 5, mem: 1000, image: 'x', mesos: 'http://a,http://b', hostNames: ['a', 'b'] };
     assert.deepEqual(fromFile(Buffer.from(text, 'latin1')), expected);
     assert.equal(fromFile('{"nodes": 4}').nodes, 4);
+  });
+
+  test('may build a list from others with aliases', () => {
+    const text = 'mesos-roles: &a [a]\nhosts: &b [*a, b]\nhost-names: [*b, c]';
+    assert.deepEqual(fromFile(text).hostNames, ['a', 'b', 'c']);
+    assert.equal(fromFile('mesos-principal: &p 007\nnetwork: *p').network, '007');
   });
 
   test('may have a no-break space or a full-width colon after a key', () => {
