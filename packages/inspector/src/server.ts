@@ -6,6 +6,7 @@ import type { Duplex } from 'node:stream';
 import { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { constants, createGzip } from 'node:zlib';
+import Negotiator from 'negotiator';
 import { WebSocketServer, type WebSocket } from 'ws';
 import { createAccess, proofOf } from './access.ts';
 import type { Archive } from './archive.ts';
@@ -13,7 +14,6 @@ import { contentSecurityPolicy, serveAsset } from './assets.ts';
 import type { Clock } from './clock.ts';
 import type { Controls } from './control.ts';
 import type { Demo } from './demo.ts';
-import { accepts } from './encodings.ts';
 import type { Feed } from './feed.ts';
 import type { Redactor } from './plain.ts';
 import { ownCommand } from './own-command.ts';
@@ -206,7 +206,7 @@ export async function startInspector(options: InspectorOptions): Promise<Inspect
     }
     if (shown === null) return respond(response, 404, 'That recording is not stored. Old ones are deleted to make room.');
     if (url.pathname === '/recording') return record(shown, url, request, response);
-    if (options.pageFolder !== null && (await serveAsset(options.pageFolder, url.pathname, request, response))) return;
+    if (options.pageFolder !== null && serveAsset(options.pageFolder, request, response)) return;
     if (url.pathname === '/') return respond(response, 503, 'The page is not built. The feed is at /feed, a recording at /recording.');
     respond(response, 404, 'Not found.');
   }
@@ -258,7 +258,7 @@ async function record(feed: Feed, url: URL, request: IncomingMessage, response: 
   const lines = recordingLines(feed, span);
   if (lines === null) return respond(response, 404, `Available events: ${feed.oldestSeq()} to ${feed.state.seq}.`);
   const isFile = url.searchParams.has('download');
-  const isCompressed = isFile || accepts(request, 'gzip');
+  const isCompressed = isFile || new Negotiator(request).encoding(['gzip']) !== undefined;
   response.writeHead(200, {
     'content-type': isFile ? 'application/gzip' : 'application/x-ndjson; charset=utf-8',
     'cache-control': 'no-store',
