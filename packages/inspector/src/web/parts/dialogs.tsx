@@ -48,32 +48,37 @@ function HelpDialog() {
 }
 
 function ExportDialog() {
-  const { moment } = session;
-  const [what, setWhat] = useState<'moment' | 'ring'>(moment.isLive ? 'ring' : 'moment');
+  const { moment, place } = session;
+  const { store } = moment;
+  // Selecting an incident zooms to it.
+  const range = place.span?.map((atMs) => store.entries.at(store.positionAt(atMs)) ?? moment);
+  const [what, setWhat] = useState(range !== undefined ? 'range' : moment.isLive || place.incident !== null ? 'ring' : 'moment');
+  const oldest = store.entries.at(store.entries.first) ?? moment;
+  const dropped = oldest.seq > 1 ? `, since ${sayTime(oldest.atMs)}. Earlier ones were dropped` : ' and their initial state';
+  const choices = [
+    ['ring', oldest.seq > 1 ? 'Retained history' : 'Full history', `${store.entries.size.toLocaleString('en')} events${dropped}`],
+    ...(place.span === null ? [] : [['range', 'Selected range', `The events from ${place.span.map(sayTime).join(' to ')}`] as const]),
+    ['moment', 'This moment', `${sayTime(moment.atMs)}: the state of every actor, without history`],
+  ] as const;
   const address = feedUrl('recording');
   address.hash = '';
   address.searchParams.set('download', '');
   if (what === 'moment') address.searchParams.set('at', String(moment.seq));
+  if (what === 'range') for (const [index, name] of ['from', 'to'].entries()) address.searchParams.set(name, String(range?.[index]?.seq));
   return (
     <Modal title="Export">
       <p>Saves a recording with secrets redacted. Open it offline with “{session.hello?.command} FILE”.</p>
       <div className="choices">
-        <label>
-          <input type="radio" name="what" checked={what === 'ring'} onChange={() => setWhat('ring')} />
-          <span>
-            <strong>Full history</strong>
-            <br />
-            <span className="quiet">{moment.store.entries.size.toLocaleString('en')} events and their initial state</span>
-          </span>
-        </label>
-        <label>
-          <input type="radio" name="what" checked={what === 'moment'} onChange={() => setWhat('moment')} />
-          <span>
-            <strong>This moment</strong>
-            <br />
-            <span className="quiet">{sayTime(moment.atMs)}: the state of every actor, without history</span>
-          </span>
-        </label>
+        {choices.map(([key, title, text]) => (
+          <label key={key}>
+            <input type="radio" name="what" checked={what === key} onChange={() => setWhat(key)} />
+            <span>
+              <strong>{title}</strong>
+              <br />
+              <span className="quiet">{text}</span>
+            </span>
+          </label>
+        ))}
       </div>
       <div className="buttons">
         <button type="button" className="button" onClick={() => session.open(null)}>
