@@ -211,7 +211,7 @@ function lagOf(status: MemberStatus | undefined, leading: MemberStatus | undefin
 }
 
 /** The members' responses to the latest poll. */
-function statusesOf({ children }: Pick<ClusterSnapshot, 'children'>): readonly MemberStatus[] {
+export function statusesOf({ children }: Pick<ClusterSnapshot, 'children'>): readonly MemberStatus[] {
   return children.leaderWatch?.getSnapshot().context.statuses ?? [];
 }
 

@@ -9,6 +9,8 @@ import { PhaseMeter } from './phase-meter.ts';
 /** Bounds the size of the stored history, because Mesos may attach a dump to a reason. */
 const maxCauseLength = 300;
 
+export const jupyterExited = 'Jupyter exited';
+
 /** The events that can explain an outage, the most specific first. */
 const causeCodes: readonly EventCode[] = [
   'quorum.lost',
@@ -82,7 +84,7 @@ export class FailoverTracker {
     if (from === null) return null;
     const event = causeCodes.flatMap((code) => events.filter((each) => each.code === code && concerns(each, from)))[0];
     const kind = from.taskId === to.taskId ? 'restart' : event?.code === 'leader.transferring' ? 'switchover' : 'failover';
-    const unexplained = { cause: kind === 'restart' ? 'Jupyter exited' : 'etcd elected another leader', causeCode: null };
+    const unexplained = { cause: kind === 'restart' ? jupyterExited : 'etcd elected another leader', causeCode: null };
     const cause = event === undefined ? unexplained : quote(event);
     const measured = {
       downtimeMs: Math.round(atMs - startMs),
@@ -92,6 +94,11 @@ export class FailoverTracker {
     };
     this.#latest = { atMs: startMs, kind, from, to, epoch: route.epoch, ...cause, ...measured };
     return this.#latest;
+  }
+
+  /** Records which members follow the current leader. A former host among them has survived its failover, so no later loss caused that. */
+  noteFollowers(taskIds: readonly string[]): void {
+    if (taskIds.includes(this.#latest?.from.taskId ?? '')) this.#latest = null;
   }
 
   /** Returns the latest entry with a better cause, if this event is one: a failover often ends before Mesos reports the loss. */
@@ -118,7 +125,7 @@ function detectionOf(kind: Failover['kind'], { leaderMs, jupyterMs }: ReturnType
 
 const concerns = ({ fields }: RegentEvent, { taskId }: JupyterHost): boolean => !('taskId' in fields) || fields.taskId === taskId;
 
-const rankOf = (code: string | null): number => (code === null ? Infinity : causeCodes.findIndex((each) => each === code));
+export const rankOf = (code: string | null): number => (code === null ? Infinity : causeCodes.findIndex((each) => each === code));
 
 /** A closing sentence that suggests a command, and is outdated once the outage has ended. */
 const advice = /\. [^.`]*`\.\/regent .*$/;

@@ -4,7 +4,7 @@ import { reportOfTask } from '../../domain/containers/container-reports.ts';
 import type { Failover, FailoverPhase, JupyterHost } from '../../domain/monitoring/failovers.ts';
 import { hostOf } from '../../domain/jupyter/jupyter-route.ts';
 import type { clusterMachine } from '../../machines/cluster/cluster.machine.ts';
-import type { ClusterSnapshot } from '../cluster-facts.ts';
+import { statusesOf, type ClusterSnapshot } from '../cluster-facts.ts';
 import { FailoverTracker, type LastSeen } from './tracker.ts';
 
 type StoredCluster = ClusterSnapshot['context']['stored'];
@@ -45,6 +45,7 @@ export function watchFailovers(actor: Actor<typeof clusterMachine>, { now, refus
     const atMs = now();
     notePhase(snapshot, atMs);
     publish(tracker.noteRoute({ ...route, isServed }, reportOfTask(reports, routed)?.hostname ?? null, atMs));
+    tracker.noteFollowers(statusesOf(snapshot).flatMap(({ taskId, raftTerm }) => (raftTerm === leader?.raftTerm ? taskId : [])));
   };
   // The actor's owner reports its errors. Without a callback, XState would rethrow them.
   actor.subscribe({ next, error: () => undefined });

@@ -51,6 +51,13 @@ test('a loss that is reported soon after a failover becomes its cause, on one bo
   assert.deepEqual(amended, { ...failover, cause: amended.cause, causeCode: 'container.lost' });
 });
 
+test('the loss of a former leader that had followed its successor is not the cause of their failover', () => {
+  const tracker = servingTracker();
+  moveToB(tracker, 1_000);
+  tracker.noteFollowers(['a', 'b']);
+  assert.equal(tracker.noteEvent(lost('a'), 2_000), null);
+});
+
 test('a cause does not repeat the advice of its event', () => {
   const tracker = servingTracker();
   tracker.noteEvent(createEvent('quorum.lost', { members: ['b'] }), 1_000);
