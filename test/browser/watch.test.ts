@@ -3,11 +3,10 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import axe from 'axe-core';
-import type { Browser, BrowserContextOptions, Page } from 'playwright-core';
-import { startDemo } from '../../src/demo/start.ts';
-import { until } from '../support/deadline.ts';
+import type { Browser, Page } from 'playwright-core';
 import { savePicture } from '../support/pictures.ts';
-import { openBrowser, Visitor } from './visitor.ts';
+import { openDemo } from './open-demo.ts';
+import { openBrowser } from './visitor.ts';
 import { stepThroughFailover } from './watch-failover.ts';
 
 let browser: Browser;
@@ -16,36 +15,6 @@ before(async () => {
 });
 after(() => browser?.close());
 
-/** A healthy demo whose clock only the test advances. */
-async function openDemo(options: BrowserContextOptions = {}) {
-  const demo = await startDemo({ speed: 0, size: 3, seed: 21, port: 0 });
-  await demo.world.pass(20_000);
-  const visitor = await Visitor.open(browser, demo.url, { reducedMotion: 'reduce', ...options });
-  const { page } = visitor;
-  const { simulation } = demo.world;
-  await visitor.ready();
-  return {
-    visitor,
-    page,
-    world: demo.world,
-    agentOfLeader: () => simulation.containers.all.get(simulation.leader ?? '')?.agentId ?? assert.fail('no leader'),
-    async click(fault: string) {
-      await page.getByRole('button', { name: fault, exact: true }).click();
-      await page.locator('.toast', { hasText: 'SIGKILL' }).waitFor();
-    },
-    /** Advances the simulation, and waits until the page has its events. */
-    async pass(forMs: number) {
-      await demo.world.pass(forMs);
-      const shownSeq = async () => Number(/([\d,]+) events/.exec(await visitor.text('.time-now'))?.[1]?.replaceAll(',', ''));
-      await until('the page is current', async () => (await shownSeq()) >= demo.world.feed.state.seq, 120_000);
-    },
-    async [Symbol.asyncDispose]() {
-      await visitor[Symbol.asyncDispose]();
-      await demo.close();
-    },
-  };
-}
-
 async function assertAccessible(page: Page): Promise<void> {
   await page.evaluate(axe.source);
   const check = 'axe.run({ resultTypes: ["violations"], rules: { "target-size": { enabled: true } } })';
@@ -53,7 +22,7 @@ async function assertAccessible(page: Page): Promise<void> {
 }
 
 test('after Kill leader the agents keep their places, and the dead container stays visible as lost', async () => {
-  await using demo = await openDemo();
+  await using demo = await openDemo(browser);
   const { page, visitor } = demo;
   const places = () =>
     page.locator('.agent').evaluateAll((all) => all.map((each) => `${each.ariaLabel} at ${each.getBoundingClientRect().x}`));
@@ -80,7 +49,7 @@ test('after Kill leader the agents keep their places, and the dead container sta
 });
 
 test('after Kill daemon no daemon is active, Jupyter still serves, and no container is lost', async () => {
-  await using demo = await openDemo();
+  await using demo = await openDemo(browser);
   const { page, visitor } = demo;
   const lit = () => page.locator('.strip [aria-current]').allInnerTexts();
   const litBefore = await lit();
@@ -101,7 +70,7 @@ test('after Kill daemon no daemon is active, Jupyter still serves, and no contai
 
 for (const colorScheme of ['light', 'dark'] as const)
   test(`Watch this failover names both leaders and the downtime, and axe finds nothing (${colorScheme})`, async () => {
-    await using demo = await openDemo({ colorScheme });
+    await using demo = await openDemo(browser, { colorScheme });
     const { page, visitor } = demo;
     const oldAgent = demo.agentOfLeader();
     await demo.click('Kill leader');
@@ -139,7 +108,7 @@ for (const colorScheme of ['light', 'dark'] as const)
   });
 
 test('the playback starts by itself, follows an ongoing failover, pauses at an arrow key, and has a link', async () => {
-  await using demo = await openDemo({ reducedMotion: 'no-preference' });
+  await using demo = await openDemo(browser, { reducedMotion: 'no-preference' });
   const { page, visitor } = demo;
   await demo.click('Kill leader');
   await demo.pass(200);
@@ -163,7 +132,7 @@ test('the playback starts by itself, follows an ongoing failover, pauses at an a
 });
 
 test('forty incidents fit the window, and a click on a row opens it', async () => {
-  await using demo = await openDemo({ viewport: { width: 1280, height: 760 } });
+  await using demo = await openDemo(browser, { viewport: { width: 1280, height: 760 } });
   const { page, visitor } = demo;
   for (let count = 0; count < 40; count += 1) {
     demo.world.strike('move-leader');
