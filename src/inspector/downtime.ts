@@ -15,7 +15,6 @@ export interface RouteState {
 
 export class DowntimeMeter {
   #epoch: number;
-  #pastMs = 0;
   #downSinceMs: number | null = null;
   /** Since when Jupyter's container has been unresponsive. That counts as downtime only if the route then changes. */
   #suspectSinceMs: number | null = null;
@@ -37,13 +36,12 @@ export class DowntimeMeter {
     }
     const startMs = this.#downSinceMs;
     if (startMs === null) return null;
-    this.#pastMs += atMs - startMs;
     this.#downSinceMs = this.#suspectSinceMs = null;
     return startMs;
   }
 
-  /** The sum of all outages, including an ongoing one. */
-  totalMs(nowMs: number): number {
-    return this.#pastMs + (this.#downSinceMs === null ? 0 : nowMs - this.#downSinceMs);
+  /** The start of the ongoing outage, if there is one. */
+  get downSinceMs(): number | null {
+    return this.#downSinceMs;
   }
 }

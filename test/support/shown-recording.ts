@@ -15,6 +15,22 @@ function storeOf(feed: Feed): Store {
   return store;
 }
 
+/**
+ * A store that follows a feed from now on.
+ * @param hasFaults whether it gets the log entries of injected faults, which the feed of a real cluster lacks
+ */
+export function followedStore(feed: Feed, { hasFaults = true, capacity = 200_000 } = {}): Store {
+  const store = new Store(new Map([...feed.definitions()].map((definition) => [definition.id, definition])), capacity);
+  store.frame(feed.frameAt(feed.state.seq) ?? assert.fail('no frame'), 0);
+  feed.read(
+    (event) => (hasFaults || event.type !== '@inspector.decision' || event.isFault !== true ? store.add(event) : undefined),
+    (definition) => store.definitions.set(definition.id, definition),
+  );
+  return store;
+}
+
+export const incidentsIn = (feed: Feed) => incidentsOf(storeOf(feed));
+
 /** The playback of a recording's first incident: its sentences, and the stages that each row passes. */
 export function watchedIn(feed: Feed) {
   const store = storeOf(feed);

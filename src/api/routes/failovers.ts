@@ -1,5 +1,5 @@
 import { failoverKinds, type Failover, type JupyterHost, type Phases } from '../../domain/monitoring/failovers.ts';
-import { incidentOutcomes, type Incident } from '../../domain/monitoring/incidents.ts';
+import { incidentOutcomes, type Fault, type Incident, type Outage } from '../../domain/monitoring/incidents.ts';
 import { route, streamContentType } from '../route.ts';
 import * as s from '../schema.ts';
 
@@ -7,15 +7,32 @@ const host = s.object<JupyterHost>({ taskId: s.string(), agent: s.nullable(s.str
 
 const phases = s.object<Phases>({ electionMs: s.integer(), fencingMs: s.integer(), jupyterMs: s.integer(), routeMs: s.integer() });
 
+const fault = s.object<Fault>({
+  atMs: s.number('When it was reported, in milliseconds since the epoch'),
+  code: s.nullable(s.string('The code of the event that the sentence quotes')),
+  sentence: s.string(),
+  hostnames: s.described(s.record(s.string()), 'What the tasks in the sentence were called at the time, by task id'),
+  agents: s.described(s.record(s.string()), 'Where those tasks ran, by task id'),
+});
+
+const outage = s.object<Outage>({
+  startMs: s.number(),
+  downtimeMs: s.integer(),
+  cause: fault,
+  daemonWaitMs: s.integer('The part of the downtime in which no daemon was active'),
+});
+
 const incident = s.object<Incident>({
   id: s.integer(),
   startMs: s.number('In milliseconds since the epoch'),
   endMs: s.number('When the cluster recovered, or else the time up to which the incident is recorded'),
   outcome: s.oneOf(...incidentOutcomes),
-  cause: s.string(),
+  cause: s.string('That of the longest outage, or else the first fault'),
   causeCode: s.nullable(s.string()),
   hostnames: s.described(s.record(s.string()), 'What the tasks in the cause were called at the time, by task id'),
   downtimeMs: s.integer('The sum over its failovers, or the time for which the gateway failed its probes if that is longer'),
+  faults: s.optional(s.described(s.array(fault), 'What went wrong or was planned, oldest first; at most 20')),
+  outages: s.optional(s.described(s.array(outage), 'Each stretch of downtime, oldest first; at most 20')),
   hasGap: s.boolean('Whether a daemon stopped during it'),
   recordingBytes: s.integer('The stored size of its recording; 0 if there is none'),
 });

@@ -5,24 +5,26 @@
 import { createActor, type Actor, type TagsFrom } from 'xstate';
 import type { Clock } from '#inspector/clock.ts';
 import type { Feed } from '#inspector/feed.ts';
-import type { DecisionEvent, FeedEvent, Seq } from '#inspector/feed-format.ts';
+import type { FeedEvent, Seq } from '#inspector/feed-format.ts';
 import { recordingLines } from '#inspector/recording.ts';
 import type { Incident } from '../../domain/monitoring/incidents.ts';
 import { Queues } from '../../domain/queues.ts';
 import { shownAsLeader } from '../../inspector/display-names.ts';
-import { clusterIn, routeIn, type ClusterFacts } from '../../inspector/facts.ts';
+import { clusterIn, gapCodes, routeIn, type ClusterFacts } from '../../inspector/facts.ts';
 import { isHealthy } from '../../inspector/health.ts';
+import { deriveIncident } from '../../inspector/incidents/derive.ts';
+import { extend, leadUp, type Observation, type Trace } from '../../inspector/incidents/trace.ts';
 import { incidentsMachine, type IncidentsEmitted } from '../../machines/monitoring/incidents.machine.ts';
 import { required } from '../../machines/shared/params.ts';
 import { isNewerFormat, type BaselineTag, type IncidentArchive } from './archive.ts';
 import { Capture } from './capture.ts';
 import { chunkOf } from './chunks.ts';
-import { IncidentSummary } from './summary.ts';
+import { entryOf } from './entry.ts';
 
 /** How much is recorded before an incident is noticed, and before each change after a long standstill. */
 const leadMs = 10_000;
-/** How long before an incident a logged event may be its cause. */
-const maxCauseAgeMs = 1_000;
+/** A shorter disturbance that has no other consequence, such as one missed poll, is not stored. It would displace real incidents. */
+const minUnexplainedMs = 10_000;
 /** The delay of an incident's first write, which outlasts most failovers and the start of their kernels. */
 const firstSaveDelayMs = 2_000;
 const saveDelayMs = 1_000;
@@ -34,7 +36,10 @@ const maxUnsaved = 10;
 
 interface Draft {
   id: number | null;
-  readonly summary: IncidentSummary;
+  trace: Trace;
+  readonly isTakeover: boolean;
+  /** The entry that earlier daemons stored for this incident. */
+  earlier?: Incident | undefined;
   readonly capture: Capture;
   readonly openedMs: number;
   readonly tag: BaselineTag;
@@ -64,6 +69,8 @@ export class IncidentRecorder {
   readonly #marks: { readonly seq: Seq; readonly atMs: number }[] = [];
   /** The event that made the cluster healthy most recently. */
   #healthySeq: Seq | null = null;
+  /** What was observed since then. */
+  #leadUp: Trace | null = null;
   #outline = '';
   /** The outline of the stored baseline. */
   #baselineKey = '';
@@ -102,7 +109,10 @@ export class IncidentRecorder {
     const isActive = !this.#is('readOnly');
     this.#actor.send({ type: 'recorder.stop' });
     this.#timer?.cancel();
-    this.#drafts = this.#drafts.filter(({ id, summary }) => id !== null || summary.hasLoss || summary.recoveredMs !== null);
+    this.#drafts = this.#drafts.filter(({ id, trace }) => {
+      const { faults, failovers, endMs } = deriveIncident(trace, this.#options.clock.now());
+      return id !== null || endMs !== null || failovers.length > 0 || faults.some(({ code }) => code?.startsWith('container.'));
+    });
     if (this.#drafts.length > 0) await this.#turns.add('', () => this.#save());
     // After a teardown this fails, because the lease is gone.
     if (isRequested && isActive) await this.#turns.add('', () => this.#options.archive.saveRequestedStop().catch(() => undefined));
@@ -125,37 +135,37 @@ export class IncidentRecorder {
     if (event.type !== '@inspector.facts' && event.type !== '@inspector.decision') return;
     const facts = clusterIn(this.#options.feed.state);
     if (facts === null || this.#is('stopped')) return;
-    if (event.type === '@inspector.decision' && event.code === 'disk.filled' && this.#is('healthy')) return this.#noteAlone(event);
-    if (event.type === '@inspector.decision') this.#open?.summary.noteDecision(event);
-    else if (!this.#noteFacts(facts, atMs)) return;
+    const line = event.type === '@inspector.decision' ? event : undefined;
+    const observation = { seq, atMs, facts, ...(line && { line }) };
+    if (line?.code === 'disk.filled' && this.#is('healthy')) return this.#noteAlone(observation);
+    if (this.#open === undefined) this.#leadUp = leadUp(this.#leadUp ?? [{ seq, atMs, facts }], observation);
+    else this.#open.trace = extend(this.#open.trace, observation);
+    if (line === undefined && !this.#noteFacts(facts)) return;
 
     const open = this.#open;
     if (open === undefined)
       return this.#outline === this.#baselineKey || !this.#is('healthy') ? undefined : this.#schedule(maxSaveIntervalMs);
     open.fromSeq ??= this.#leadSeq();
-    const isRecovered = open.summary.recoveredMs !== null;
-    this.#schedule(isRecovered ? saveDelayMs : Math.min(maxSaveIntervalMs, Math.max(firstSaveDelayMs, (atMs - open.openedMs) / 2)));
+    this.#schedule(isHealthy(facts) ? saveDelayMs : Math.min(maxSaveIntervalMs, Math.max(firstSaveDelayMs, (atMs - open.openedMs) / 2)));
   }
 
   /** Records a decision that ended a user's work as an incident of its own, although the cluster stayed healthy. */
-  #noteAlone(decision: DecisionEvent): void {
-    this.#begin(false, decision);
-    const draft = required(this.#open, 'an open incident');
-    draft.summary.recoveredMs = decision.atMs;
-    draft.toSeq = decision.seq;
+  #noteAlone(observation: Observation): void {
+    const { line: _line, ...state } = observation;
+    this.#begin([state, observation, state], false);
+    required(this.#open, 'an open incident').toSeq = state.seq;
     this.#schedule(0);
   }
 
   /**
    * Notes new facts, and returns whether the change is worth recording. Routine audits change the facts too, and would crowd out the rest.
    */
-  #noteFacts(facts: ClusterFacts, atMs: number): boolean {
+  #noteFacts(facts: ClusterFacts): boolean {
     this.#actor.send({
       type: 'cluster.observed',
       condition: isHealthy(facts) ? 'healthy' : facts.state.startsWith('serving') ? 'unhealthy' : 'inactive',
       hasContainers: facts.names.some((holder) => holder !== null),
     });
-    this.#open?.summary.noteFacts(facts, atMs);
     const before = this.#outline;
     this.#outline = outlineOf(facts);
     return this.#outline !== before;
@@ -165,9 +175,10 @@ export class IncidentRecorder {
     const { archive, feed, onError } = this.#options;
     switch (event.type) {
       case 'incident.opened':
-        return this.#begin(event.isTakeover);
+        return this.#begin(event.isTakeover ? takeoverOf(feed) : required(this.#leadUp, 'an observation'), event.isTakeover);
       case 'incident.closed':
         required(this.#open, 'an open incident').toSeq = feed.state.seq;
+        this.#leadUp = [stateOf(feed)];
         return this.#saveNow();
       case 'health.gained':
         this.#healthySeq = feed.state.seq;
@@ -182,19 +193,14 @@ export class IncidentRecorder {
     }
   }
 
-  #begin(isTakeover: boolean, cause?: DecisionEvent): void {
+  #begin(trace: Trace, isTakeover: boolean): void {
     const { feed } = this.#options;
-    const { seq, atMs } = feed.state;
-    const facts = required(clusterIn(feed.state), "the cluster's facts");
-    const summary = new IncidentSummary(facts, atMs, isTakeover);
-    if (cause !== undefined) summary.noteDecision(cause);
-    // A decision is logged before its consequences show in the facts.
-    for (const decision of feed.state.decisions)
-      if (decision.seq > (this.#healthySeq ?? seq) && atMs - decision.atMs <= maxCauseAgeMs) summary.noteDecision(decision);
+    const { seq, atMs, facts } = stateOf(feed);
     const fromSeq = isTakeover ? seq : Math.max(this.#leadSeq(), this.#healthySeq ?? 0);
     const draft = {
       id: null,
-      summary,
+      trace,
+      isTakeover,
       capture: new Capture(feed),
       openedMs: atMs,
       tag: tagOf(facts),
@@ -231,8 +237,8 @@ export class IncidentRecorder {
     if (facts !== null) archive.noteShownAsLeader(shownAsLeader(facts));
     // An incident can become worth storing through its duration alone.
     if (this.#open?.id === null) this.#schedule(saveDelayMs);
-    this.#drafts = this.#drafts.filter(({ id, toSeq, summary }) => toSeq === null || id !== null || summary.isWorthStoring(clock.now()));
-    const drafts = this.#drafts.filter(({ id, summary }) => id !== null || summary.isWorthStoring(clock.now()));
+    const drafts = this.#drafts.filter(({ id, trace, isTakeover }) => id !== null || isTakeover || isWorthStoring(trace, clock.now()));
+    this.#drafts = this.#drafts.filter((draft) => draft.toSeq === null || drafts.includes(draft));
     try {
       // Capture first, because the feed drops its details while the infra etcd is down.
       for (const draft of drafts) await this.#capture(draft);
@@ -257,23 +263,26 @@ export class IncidentRecorder {
     // An incident that closed during this save may have events that only the next save captures.
     const isOver = draft.toSeq !== null && draft.fromSeq === null;
     draft.id ??= await this.#identify(draft);
-    if (draft.isUnsaved) await archive.save({ id: draft.id, ...draft.summary.at(clock.now()) }, draft.capture.bytes);
+    const entry = entryOf(deriveIncident(draft.trace, clock.now()), draft.earlier, clock.now());
+    if (draft.isUnsaved) await archive.save({ id: draft.id, ...entry }, draft.capture.bytes);
     draft.isUnsaved = false;
     if (isOver) this.#drafts = this.#drafts.filter((other) => other !== draft);
   }
 
   /** After a takeover, continues the incident in which the previous daemon stopped, or else starts from its last healthy state. */
-  async #identify({ summary, capture, tag }: Draft): Promise<number> {
+  async #identify(draft: Draft): Promise<number> {
     const { archive } = this.#options;
     const last = (await archive.list()).at(-1);
-    if (!summary.isTakeover) await this.#closeAbandoned(last);
+    if (!draft.isTakeover) await this.#closeAbandoned(last);
     else {
-      summary.notePreviousStop(await archive.wasStopRequested());
-      summary.earlier = last?.outcome === 'ongoing' ? last : undefined;
-      const stored = await (summary.earlier === undefined ? archive.baseline(tag) : archive.recording(summary.earlier));
-      if (stored !== null) capture.continueFrom(stored);
+      const wasRequested = await archive.wasStopRequested();
+      const [baseline, stop = baseline, ...rest] = draft.trace;
+      draft.trace = [baseline, { ...stop, line: { ...takeoverLine, fields: wasRequested === undefined ? {} : { wasRequested } } }, ...rest];
+      draft.earlier = last?.outcome === 'ongoing' ? last : undefined;
+      const stored = await (draft.earlier === undefined ? archive.baseline(draft.tag) : archive.recording(draft.earlier));
+      if (stored !== null) draft.capture.continueFrom(stored);
     }
-    return summary.earlier?.id ?? (last?.id ?? 0) + 1;
+    return draft.earlier?.id ?? (last?.id ?? 0) + 1;
   }
 
   /** Marks an ongoing incident that this daemon does not continue as stopped, because it ended with `down`. */
@@ -292,6 +301,23 @@ export class IncidentRecorder {
     const recording = await chunkOf(recordingLines(feed, { fromSeq: feed.state.seq }) ?? []);
     if (await archive.saveBaseline(tagOf(facts), recording)) this.#baselineKey = key;
   }
+}
+
+function stateOf({ state }: Feed): Observation {
+  return { seq: state.seq, atMs: state.atMs, facts: required(clusterIn(state), "the cluster's facts") };
+}
+
+const takeoverLine = { code: gapCodes.takeover, sentence: '' };
+
+/** Begins the trace of a daemon that has just become active. None was active before, for an unknown time. */
+function takeoverOf(feed: Feed): Trace {
+  const state = stateOf(feed);
+  return [{ ...state, facts: { ...state.facts, daemons: [] } }, { ...state, line: takeoverLine }, state];
+}
+
+function isWorthStoring(trace: Trace, nowMs: number): boolean {
+  const { faults, outages, startMs, endMs } = deriveIncident(trace, nowMs);
+  return outages.length > 0 || faults.some(({ code }) => code !== null) || (endMs ?? nowMs) - startMs >= minUnexplainedMs;
 }
 
 /** The parts of the facts that an operator would call a change. */

@@ -43,9 +43,9 @@ export const keyOfFailover = ({ epoch, atMs }: Failover): string => `${epoch} ${
 export const historyCapacity = 50;
 
 /** Adds entries to a history, oldest first. An entry replaces an earlier version of itself. */
-export function withFailovers(history: readonly Failover[], added: readonly Failover[]): readonly Failover[] {
+export function withFailovers(history: readonly Failover[], added: readonly Failover[], capacity = historyCapacity): readonly Failover[] {
   const entries = new Map([...history, ...added].map((entry) => [keyOfFailover(entry), entry]));
-  return [...entries.values()].slice(-historyCapacity);
+  return [...entries.values()].slice(-capacity);
 }
 
 export function formatDowntime({ downtimeMs, isLowerBound }: Pick<Failover, 'downtimeMs' | 'isLowerBound'>): string {

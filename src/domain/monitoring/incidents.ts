@@ -5,6 +5,26 @@ import type { Failover } from './failovers.ts';
 /** `stopped` means that the cluster was stopped before it had recovered. */
 export const incidentOutcomes = ['recovered', 'ongoing', 'stopped'] as const;
 
+/** Something that went wrong, or a planned change, as opposed to its consequences. */
+export interface Fault {
+  readonly atMs: number;
+  /** The code of the event that `sentence` quotes; `null` if no event reports the fault. */
+  readonly code: string | null;
+  readonly sentence: string;
+  /** What the tasks in `sentence` were called at the time, and where they ran. */
+  readonly hostnames: HostnamesByTask;
+  readonly agents: { readonly [taskId: string]: string };
+}
+
+/** One stretch of downtime. */
+export interface Outage {
+  readonly startMs: number;
+  readonly downtimeMs: number;
+  readonly cause: Fault;
+  /** The part of the downtime in which no daemon was active to end it. */
+  readonly daemonWaitMs: number;
+}
+
 export interface Incident {
   /** Counts from 1. */
   readonly id: number;
@@ -12,32 +32,43 @@ export interface Incident {
   /** Unless the cluster recovered, this is the time up to which the incident is recorded. */
   readonly endMs: number;
   readonly outcome: (typeof incidentOutcomes)[number];
+  /** That of the longest outage, or else the first fault. */
   readonly cause: string;
   readonly causeCode: string | null;
   /** What the tasks in `cause` were called at the time. */
   readonly hostnames: HostnamesByTask;
-  /** See `downtimeOf`. */
+  /** The sum over its outages. */
   readonly downtimeMs: number;
+  /** Oldest first, and at most `incidentLimits.details` of each. Absent from entries of 0.8.0 and earlier. */
+  readonly faults?: readonly Fault[];
+  readonly outages?: readonly Outage[];
   /** Whether a daemon stopped during the incident, so that a part of it went unobserved. */
   readonly hasGap: boolean;
   /** The stored size of its recording; 0 if there is none. */
   readonly recordingBytes: number;
 }
 
-const daemonStopped = 'the active daemon stopped';
+const stopped = 'the active daemon stopped';
 
-/** The cause of a takeover from a daemon that has left no note of how it stopped: one of 0.7.0 or earlier. */
-export const takeoverCause = `${daemonStopped}, in a planned restart or a failure`;
+/** @param wasRequested whether it had been asked to stop, as by `apply`, `upgrade` or `deploy`. Daemons before 0.8.0 leave no such note. */
+export const daemonStopped = (wasRequested: boolean | undefined): string =>
+  stopped +
+  (wasRequested === undefined ? ', in a planned restart or a failure' : wasRequested ? ' for a planned restart' : ' unexpectedly');
 
-/** @param wasRequested whether the previous daemon had been asked to stop, as by `apply`, `upgrade` or `deploy` */
-export const takeoverCauseOf = (wasRequested: boolean): string =>
-  `${daemonStopped} ${wasRequested ? 'for a planned restart' : 'unexpectedly'}`;
+export const isDaemonStop = ({ sentence }: Fault): boolean => sentence.startsWith(stopped);
 
-/** The cause of an incident with a gap, for people. Earlier releases stored another text for `takeoverCause`. */
-export const withTakeover = (cause: string): string => (cause.startsWith(daemonStopped) ? cause : `${daemonStopped}; ${cause}`);
+/** The faults and outages of a stored incident. An entry of 0.8.0 or earlier has only one cause and one sum. */
+export function detailsOf(incident: Incident): Required<Pick<Incident, 'faults' | 'outages'>> {
+  const { startMs, downtimeMs, hasGap, hostnames } = incident;
+  const cause = { atMs: startMs, code: incident.causeCode, sentence: incident.cause, hostnames, agents: {} };
+  const stop = hasGap && !isDaemonStop(cause) ? [{ ...cause, code: null, sentence: stopped }] : [];
+  const { faults = [...stop, cause], outages = downtimeMs > 0 ? [{ startMs, downtimeMs, cause, daemonWaitMs: 0 }] : [] } = incident;
+  return { faults, outages };
+}
 
 export const incidentLimits = {
   count: 50,
+  details: 20,
   /** Of all recordings, and of one. The latter keeps a write well below etcd's request limit of 1.5 MiB. */
   totalBytes: 4 * 1024 ** 2,
   recordingBytes: 512 * 1024,
@@ -53,17 +84,6 @@ export function withIncident(incidents: readonly Incident[], added: Incident): r
     .slice(0, incidentLimits.count)
     .map((incident) => ((bytes += incident.recordingBytes) > incidentLimits.totalBytes ? { ...incident, recordingBytes: 0 } : incident))
     .reverse();
-}
-
-/** Gateways are probed once a second, so a smaller difference is not another outage. */
-const probeToleranceMs = 1_000;
-
-/** An incident's downtime: that of its failovers, as in the history, unless probes found Jupyter unreachable for longer. */
-export function downtimeOf(failovers: readonly Failover[], probedMs: number): number {
-  const measuredMs = failovers.reduce((sum, { downtimeMs }) => sum + downtimeMs, 0);
-  // A daemon that took over has seen only a part of the outage, so its measurement is no better than the probes.
-  const isExact = failovers.length > 0 && !failovers.some(({ isLowerBound }) => isLowerBound);
-  return probedMs > measuredMs + (isExact ? probeToleranceMs : 0) ? probedMs : measuredMs;
 }
 
 /** Whether the failover ended during this period. */

@@ -1,38 +1,14 @@
-/**
- * An incident lasts from when a healthy cluster becomes unhealthy until it is healthy again. Incidents are derived incrementally from the
- * feed's facts and event log.
- */
-import { attributionWindowMs, DowntimeMeter, type RouteState } from '../downtime.ts';
-import { fromLegacySentence } from '../../domain/events/legacy.ts';
-import { keyOfFailover, type Failover } from '../../domain/monitoring/failovers.ts';
-import { downtimeOf, endsDuring, takeoverCause, withTakeover } from '../../domain/monitoring/incidents.ts';
-import { gapCodes, routeIn, type ClusterFacts, type ContainerFacts } from '../facts.ts';
-import type { DecisionEvent, Seq } from '#inspector/feed-format.ts';
-import { clusterAt } from './cluster-at.ts';
-import { hasDaemon, isHealthy } from '../health.ts';
-import { refusingIn } from './headline.ts';
+/** Divides the page's feed into incidents. One lasts from when a healthy cluster becomes unhealthy until it is healthy again. */
+import type { Seq } from '#inspector/feed-format.ts';
 import type { Store } from '#inspector/web/model/store.ts';
+import { isHealthy } from '../health.ts';
+import { deriveIncident, isGap, type DerivedIncident } from '../incidents/derive.ts';
+import { extend, leadUp, type Observation, type Trace } from '../incidents/trace.ts';
+import { clusterAt } from './cluster-at.ts';
+import { milestonesIn, type Milestone } from './milestones.ts';
 
-export interface Step {
-  readonly what: 'fault' | 'inactive' | 'active' | 'lost' | 'stopped' | 'elected' | 'exposed' | 'whole';
-  readonly atMs: number;
-  readonly seq: Seq;
-}
-
-export interface Incident {
-  /** The sequence number of the incident's first event. */
-  readonly seq: Seq;
-  readonly startMs: number;
-  /** `null` while the incident is ongoing. */
-  readonly endMs: number | null;
-  /** The first that exists of: the injected fault, a failover's cause, the first log entry about a lost container, and any entry. */
-  readonly cause: string;
-  /** The first occurrence of each kind of step, in chronological order. */
-  readonly steps: readonly Step[];
-  /** The downtime: the total time for which any gateway did not respond, or Jupyter was failing over. */
-  readonly silentMs: number;
-  /** The failovers as the daemon measured them. Recordings of earlier releases have none. */
-  readonly failovers: readonly Failover[];
+export interface Incident extends DerivedIncident {
+  readonly steps: readonly Milestone[];
   /** The number of failures during the incident, including retries. */
   readonly failures: number;
   /** The most entries that an etcd member was behind the leader. */
@@ -40,204 +16,109 @@ export interface Incident {
 }
 
 /** A fault that was injected into a simulated cluster and has a duration, or a gap in a stored incident. */
-export interface Fault {
+interface Period {
   readonly seq: Seq;
   readonly sentence: string;
   readonly startMs: number;
   readonly endMs: number;
 }
 
-interface OpenIncident {
-  readonly seq: Seq;
-  readonly startMs: number;
-  readonly before: ClusterFacts;
-  fault: string | null;
-  /** The candidates for the cause: the incident's first log entry, and those within `attributionWindowMs`. */
-  readonly sentences: string[];
-  /** The containers of `before` that the log reports as gone. */
-  readonly lost: ContainerFacts[];
-  readonly steps: Step[];
-  readonly downtime: DowntimeMeter;
-  readonly failovers: Map<string, Failover>;
-  failures: number;
-  lag: number;
-}
-
-const sayFault = ({ sentence }: DecisionEvent): string => sentence.replace(/^fault: /, '');
-
 class IncidentReader {
-  readonly closed: Incident[] = [];
-  readonly faults: Fault[] = [];
-  readonly gaps: Fault[] = [];
-  readonly #store: Store;
-  #next: number;
-  #open: OpenIncident | null = null;
-  #whole: ClusterFacts | null = null;
-  /** The gap with which the next incident begins. */
-  #gap: { readonly atMs: number; readonly seq: Seq } | null = null;
-  #fault: DecisionEvent | null = null;
+  closed: readonly Incident[] = [];
+  readonly faults: Period[] = [];
+  readonly gaps: Period[] = [];
+  /** `null` until the cluster has been healthy, because its start is not an incident. */
+  trace: Trace | null = null;
+  open: { failures: number; lag: number } | null = null;
+  #next = 0;
+  /** Reopens the latest closed incident. */
+  #reopen = (): void => {};
 
-  constructor(store: Store) {
-    this.#store = store;
-    this.#next = store.entries.first;
-  }
-
-  read(): void {
-    const { entries } = this.#store;
+  read(store: Store): this {
+    const { entries } = store;
     for (let position = Math.max(this.#next, entries.first); position < entries.end; position += 1) {
       const entry = entries.at(position);
-      if (entry !== undefined && this.#open !== null && (this.#store.isFailure(entry) || this.#store.againOf(entry) > 0))
-        this.#open.failures += 1;
-      if (entry?.type === '@inspector.decision') {
-        const { seq, sentence, atMs, isFault, forMs, code } = entry;
-        const isGap = code === gapCodes.takeover || code === gapCodes.omitted;
-        const { sinceMs = atMs } = (isGap ? (entry.fields ?? {}) : {}) as { readonly sinceMs?: number };
-        if (forMs !== undefined) (isGap ? this.gaps : this.faults).push({ seq, sentence, startMs: sinceMs, endMs: atMs + forMs });
-        if (this.#open !== null) noteStep(this.#open, entry);
-        if (isFault === true) this.#noteFault(entry);
-        else if (isGap) this.#gap = this.#open === null ? entry : null;
-        else if (this.#open !== null && (this.#open.sentences.length === 0 || atMs - this.#open.startMs <= attributionWindowMs))
-          this.#open.sentences.push(sentence);
-      } else if (entry?.type === '@inspector.facts' || entry?.type === 'gap') {
-        const facts = clusterAt(this.#store, position);
-        if (facts !== null) this.#take(facts, entry.atMs, entry.seq);
+      if (entry !== undefined && this.open !== null && (store.isFailure(entry) || store.againOf(entry) > 0)) this.open.failures += 1;
+      if (entry?.type !== '@inspector.decision' && entry?.type !== '@inspector.facts' && entry?.type !== 'gap') continue;
+      const { seq, atMs } = entry;
+      const line = entry.type === '@inspector.decision' ? entry : undefined;
+      if (line?.forMs !== undefined) {
+        const { sinceMs = atMs } = (line.fields ?? {}) as { readonly sinceMs?: number };
+        (isGap(line) ? this.gaps : this.faults).push({ seq, sentence: line.sentence, startMs: sinceMs, endMs: atMs + line.forMs });
       }
+      // A daemon that was lost may have stored no facts.
+      const facts = clusterAt(store, position) ?? (isGap(line) ? clusterAt(store, store.last) : null);
+      if (facts !== null) this.#take({ seq, atMs, facts, ...(line && { line }) });
     }
     this.#next = entries.end;
+    return this;
   }
 
   /** Returns the ongoing incident as of `nowMs`, if there is one. */
-  current(nowMs: number): Incident | null {
-    return this.#open === null ? null : toIncident(this.#open, null, nowMs);
+  current(nowMs: number): readonly Incident[] {
+    const { trace, open } = this;
+    return trace === null || open === null ? [] : [{ ...deriveIncident(trace, nowMs), steps: milestonesIn(trace), ...open }];
   }
 
-  #noteFault(fault: DecisionEvent): void {
-    this.#fault = fault;
-    // A fault is logged after it was injected, and a killed daemon shows in the facts at once.
-    if (this.#open?.startMs !== fault.atMs || this.#open.fault !== null) return;
-    this.#open.fault = sayFault(fault);
-    this.#open.steps.unshift({ what: 'fault', atMs: fault.atMs, seq: fault.seq });
-  }
-
-  #take(facts: ClusterFacts, atMs: number, seq: Seq): void {
-    const isWell = isHealthy(facts);
-    if (this.#open === null) {
-      if (this.#gap !== null) this.#open = this.#begin(this.#whole ?? facts, this.#gap.atMs, this.#gap.seq);
-      // A cluster that has never been healthy is still starting, which is not an incident.
-      else if (!isWell && this.#whole !== null) this.#open = this.#begin(this.#whole, atMs, seq);
-      else if (isWell) this.#whole = facts;
-      this.#gap = null;
-    }
-    const open = this.#open;
-    if (open === null) return;
-    this.#note(open, facts, atMs, seq);
+  #take(next: Observation): void {
+    const { seq, atMs, facts, line } = next;
+    const isWell = line === undefined && isHealthy(facts);
+    if (this.trace === null && !isWell && !isGap(line)) return;
+    // Facts that are not batched report a failover just after its route has opened, which may have ended the incident.
+    const isLate = this.closed.at(-1)?.endMs === atMs && facts.failover?.epoch !== this.trace?.[0].facts.failover?.epoch;
+    if (isWell && isLate && this.open === null) this.#reopen();
+    this.trace = (this.open === null ? leadUp : extend)(this.trace ?? [{ seq, atMs, facts }], next);
+    if (isGap(line) || (line === undefined && !isWell)) this.open ??= { failures: 0, lag: 0 };
+    if (this.open === null) return;
+    this.open.lag = Math.max(this.open.lag, ...Object.values(facts.containers).map(({ etcd }) => etcd.lag ?? 0));
     if (!isWell) return;
-    open.steps.push({ what: 'whole', atMs, seq });
-    this.closed.push(toIncident(open, atMs, atMs));
-    this.#open = null;
-    this.#whole = facts;
-    this.#fault = null;
+    const { closed, trace, open } = this;
+    this.#reopen = () => void Object.assign(this, { closed, trace, open });
+    this.closed = [...closed, ...this.current(atMs)];
+    [this.trace, this.open] = [[next], null];
   }
-
-  #begin(before: ClusterFacts, atMs: number, seq: Seq): OpenIncident {
-    const fault = this.#fault !== null && atMs - this.#fault.atMs <= (this.#fault.forMs ?? 0) + attributionWindowMs ? this.#fault : null;
-    return {
-      seq: fault?.seq ?? seq,
-      startMs: fault?.atMs ?? atMs,
-      before,
-      fault: this.#gap === null ? fault && sayFault(fault) : takeoverCause,
-      sentences: [],
-      lost: [],
-      steps: fault === null ? [] : [{ what: 'fault', atMs: fault.atMs, seq: fault.seq }],
-      downtime: new DowntimeMeter(routeIn(before).epoch),
-      failovers: new Map(),
-      failures: 0,
-      lag: 0,
-    };
-  }
-
-  #note(open: OpenIncident, facts: ClusterFacts, atMs: number, seq: Seq): void {
-    const { before, steps } = open;
-    const once = (what: Step['what'], hasHappened: boolean): void => {
-      if (hasHappened && !steps.some((step) => step.what === what)) steps.push({ what, atMs, seq });
-    };
-    once('inactive', !hasDaemon(facts));
-    once('active', hasDaemon(facts) && steps.some(({ what }) => what === 'inactive'));
-    once('elected', facts.leader !== null && facts.leader.raftTerm !== before.leader?.raftTerm);
-    once('exposed', routeIn(facts).container !== null && routeIn(facts).epoch > routeIn(before).epoch);
-    open.lag = Math.max(open.lag, ...Object.values(facts.containers).map(({ etcd }) => etcd.lag ?? 0));
-    open.downtime.note(routeStateOf(facts), atMs);
-    const { failover } = facts;
-    if (failover !== undefined && endsDuring(failover, open.startMs, null)) open.failovers.set(keyOfFailover(failover), failover);
-  }
-}
-
-/** Adds a container's end, an election or a route's opening to the incident. The log has their exact time, whereas facts are batched. */
-function noteStep({ steps, before, lost }: OpenIncident, line: DecisionEvent): void {
-  const { code, fields } = line.code === undefined ? fromLegacySentence(line.sentence) : line;
-  const { taskId, term, cause = 'failure' } = (fields ?? {}) as Readonly<Record<string, string | undefined>>;
-  const isEnd = code === 'container.lost' || code === 'container.abandoned';
-  if (isEnd) lost.push(...Object.values(before.containers).filter((container) => container.taskId === taskId));
-  const isElection = code === 'leader.elected' && (term !== before.leader?.raftTerm || taskId !== before.leader?.taskId);
-  const what = isEnd ? (cause === 'failure' ? 'lost' : 'stopped') : isElection ? 'elected' : code === 'route.opened' ? 'exposed' : null;
-  if (what !== null && !steps.some((step) => step.what === what)) steps.push({ what, atMs: line.atMs, seq: line.seq });
-}
-
-function routeStateOf(facts: ClusterFacts): RouteState {
-  const isServed = Object.values(facts.containers).some(({ taskId, etcd }) => taskId === routeIn(facts).container && etcd.healthy);
-  return { ...routeIn(facts), isServed, isRefusing: refusingIn(facts).length > 0 };
-}
-
-function causeOf({ fault, sentences, lost, failovers }: OpenIncident): string {
-  const measured = failovers.values().find(({ causeCode }) => causeCode !== null)?.cause;
-  const loss = measured ?? sentences.find((each) => lost.some(({ taskId }) => each.includes(taskId)));
-  if (fault === takeoverCause) return withTakeover(loss ?? fault);
-  const sentence = fault ?? loss ?? sentences[0] ?? 'unknown';
-  const subject = lost.find(({ taskId }) => sentence.startsWith(`${taskId} `));
-  return subject === undefined ? sentence : `the ${subject.etcd.role} ${sentence}`;
-}
-
-function toIncident(open: OpenIncident, endMs: number | null, nowMs: number): Incident {
-  const { seq, steps, downtime, failures, lag } = open;
-  const failovers = [...open.failovers.values()];
-  // The facts show an outage slightly after its start.
-  const startMs = Math.min(open.startMs, failovers[0]?.atMs ?? Infinity);
-  const silentMs = downtimeOf(failovers, downtime.totalMs(nowMs));
-  return { seq, startMs, endMs, cause: causeOf(open), steps: [...steps], silentMs, failovers, failures, lag };
 }
 
 const readers = new WeakMap<Store, IncidentReader>();
 
 function readerOf(store: Store): IncidentReader {
-  let reader = readers.get(store);
-  if (reader === undefined) readers.set(store, (reader = new IncidentReader(store)));
-  reader.read();
-  return reader;
+  if (!readers.has(store)) readers.set(store, new IncidentReader());
+  return (readers.get(store) as IncidentReader).read(store);
 }
 
-/** Returns the faults, oldest first. */
-export function faultsOf(store: Store): readonly Fault[] {
-  return readerOf(store).faults;
+/** Keeps what the page has seen when it reloads the history, from which the server may have dropped it. */
+export function inheritIncidents(store: Store, previous: Store): void {
+  const [reader, known] = [readerOf(store), readerOf(previous)];
+  const firstMs = incidentsOf(previous)[0]?.startMs;
+  if (firstMs === undefined) return;
+  reader.closed = [...reader.closed.filter(({ endMs }) => (endMs ?? Infinity) <= firstMs), ...known.closed];
+  [reader.trace, reader.open] = [known.trace, known.open];
+}
+
+/** Returns the injected faults that have a duration, oldest first. */
+export const faultsOf = (store: Store): readonly Period[] => readerOf(store).faults;
+
+/** The periods that a stored incident lacks, oldest first. */
+export const gapsOf = (store: Store): readonly Period[] => readerOf(store).gaps;
+
+/** Returns the incidents, oldest first. The last incident may be ongoing. */
+export function incidentsOf(store: Store): readonly Incident[] {
+  const reader = readerOf(store);
+  return reader.open === null ? reader.closed : [...reader.closed, ...reader.current(store.atMs)];
 }
 
 /** A decision is logged slightly before its consequences show in the facts. */
 const logLeadMs = 100;
 
-/** The earliest time at which the incident's fault may have happened. */
-export const earliestMsOf = ({ startMs, failovers }: Incident): number =>
-  Math.min(startMs - logLeadMs, ...failovers.map(({ atMs, detectionMs }) => atMs - (detectionMs ?? 0)));
+/** The earliest time at which the incident's first fault may have happened. */
+export const earliestMsOf = ({ startMs, faults, failovers }: Incident): number =>
+  Math.min(startMs - logLeadMs, faults[0]?.atMs ?? startMs, ...failovers.map(({ atMs, detectionMs }) => atMs - (detectionMs ?? 0)));
 
-/** The last position before anything of the incident happened. */
-export const positionBefore = (store: Store, incident: Incident): number => store.positionAt(earliestMsOf(incident) - 1);
-
-/** The periods that a stored incident lacks, oldest first. */
-export function gapsOf(store: Store): readonly Fault[] {
-  return readerOf(store).gaps;
+/** The last position before anything of the incident happened, but after the previous one. */
+export function positionBefore(store: Store, incident: Incident): number {
+  const previous = incidentsOf(store).findLast(({ seq }) => seq < incident.seq);
+  return Math.max(store.positionAt(earliestMsOf(incident) - 1), store.positionOf(previous?.steps.at(-1)?.seq ?? 0));
 }
 
-/** Returns the incidents, oldest first. The last incident may be ongoing. */
-export function incidentsOf(store: Store): readonly Incident[] {
-  const reader = readerOf(store);
-  const current = reader.current(store.atMs);
-  return current === null ? reader.closed : [...reader.closed, current];
-}
+/** Whether the page still has the incident's events. */
+export const isRetained = ({ entries }: Store, { seq }: Incident): boolean => seq >= (entries.at(entries.first)?.seq ?? 0);

@@ -1,16 +1,16 @@
 /** The Incidents view: one row per incident, with its downtime, recovery time, waterfall and logged events. */
 import { Fragment, memo, useState } from 'react';
 import type { Place } from '#inspector/web/model/place.ts';
-import { earliestMsOf, incidentsOf, type Incident, type Step } from './incidents.ts';
-import { sayNamed, withoutIds } from './names.ts';
+import { earliestMsOf, incidentsOf, isRetained, type Incident } from './incidents.ts';
+import type { Milestone } from './milestones.ts';
+import { sayFaults, sayNamed, sayOutage } from './names.ts';
 import { openIncident } from './open-incident.ts';
 import { useStoredIncidents } from './stored-incidents.ts';
 import { sayDowntime } from './walkthrough.ts';
 import { WatchButton, watchLabel } from './watch.tsx';
 import { Waterfall } from './waterfall.tsx';
-import { withContainerLabels } from '../../domain/containers/container-labels.ts';
 import { keyOfFailover } from '../../domain/monitoring/failovers.ts';
-import { withTakeover, type Incident as StoredIncident } from '../../domain/monitoring/incidents.ts';
+import { detailsOf, type Incident as StoredIncident } from '../../domain/monitoring/incidents.ts';
 import { linkToStored, storedId } from '#inspector/web/stored.ts';
 import { sayCount, sayDuration, sayTime } from '#inspector/web/model/say.ts';
 import { storyOf } from '#inspector/web/model/story-lines.ts';
@@ -19,7 +19,7 @@ import { Empty } from '#inspector/web/parts/virtual.tsx';
 import type { Moment } from '#inspector/web/model/moment.ts';
 import { session } from '#inspector/web/session.ts';
 
-const stepLabels: Readonly<Record<Step['what'], string>> = {
+const stepLabels: Readonly<Record<Milestone['what'], string>> = {
   fault: 'fault',
   inactive: 'no daemon active',
   active: 'daemon active',
@@ -32,7 +32,7 @@ const stepLabels: Readonly<Record<Step['what'], string>> = {
 
 const sortColumns = {
   startMs: 'When',
-  silentMs: 'Downtime',
+  downtimeMs: 'Downtime',
   wholeMs: 'Recovery time',
 } as const;
 type SortColumn = keyof typeof sortColumns;
@@ -54,9 +54,9 @@ export const IncidentsView = memo(function IncidentsView({ moment, place }: { re
   const { store } = moment;
   const stored = useStoredIncidents();
   const own = incidentsOf(store);
-  const earlier = stored.incidents
-    .filter((each) => !own.some((incident) => includes(each, incident)))
-    .map((each) => ({ ...each, silentMs: each.downtimeMs }));
+  const earlier = stored.incidents.filter((each) => !own.some((incident) => includes(each, incident)));
+  const oldest = store.entries.at(store.entries.first);
+  const since = oldest === undefined || oldest.seq <= 1 || session.readingPast ? null : sayWhen(oldest.atMs);
   const chronological = [...earlier, ...own].toSorted((a, b) => a.startMs - b.startMs);
   const sortValue = (incident: (typeof chronological)[number]): number =>
     order === 'wholeMs' ? durationMs(incident, store.atMs) : incident[order];
@@ -68,15 +68,18 @@ export const IncidentsView = memo(function IncidentsView({ moment, place }: { re
       <header className="view-head">
         <h2>Incidents</h2>
         <span className="quiet">{sayCount(incidents.length, 'incident')}</span>
+        {since !== null && <span className="quiet">The events begin at {since}.</span>}
         {stored.problem !== null && <span className="bad">{stored.problem}</span>}
         <span className="grow" />
-        <Spark title="Downtime" values={chronological.map(({ silentMs }) => silentMs)} say={sayDuration} />
+        <Spark title="Downtime" values={chronological.map(({ downtimeMs }) => downtimeMs)} say={sayDuration} />
         <Spark title="Recovery time" values={chronological.map((incident) => durationMs(incident, store.atMs))} say={sayDuration} />
         <Spark title="Failures" values={own.map(({ failures }) => failures)} say={String} />
         <Spark title="Replication lag" values={own.map(({ lag }) => lag)} say={(lag) => sayCount(lag, 'entry', 'entries')} />
       </header>
       {incidents.length === 0 ? (
-        <Empty title="No incident">The cluster has been healthy since it started.</Empty>
+        <Empty title="No incident">
+          {since === null ? 'The cluster has been healthy since it started.' : `None began after ${since}.`}
+        </Empty>
       ) : (
         // eslint-disable-next-line jsx-a11y/no-noninteractive-tabindex -- a scrollable region must be focusable
         <section className="scroller panel" tabIndex={0} aria-label="Incidents">
@@ -147,9 +150,22 @@ function Spark({
   );
 }
 
+/** Says which fault caused which downtime, unless there is only one of each. */
+function Outages({ faults, outages }: ReturnType<typeof detailsOf>) {
+  if (faults.length === 1 && outages.length <= 1) return null;
+  return (
+    <ul className="outages">
+      {outages.map((outage) => (
+        <li key={outage.startMs}>Down for {sayOutage(outage)}</li>
+      ))}
+    </ul>
+  );
+}
+
 /** An incident that is not in the page's feed. Its link opens its recording. */
 function StoredRow({ incident }: { readonly incident: StoredIncident }) {
-  const { id, startMs, endMs, outcome, downtimeMs, cause, hostnames, hasGap, recordingBytes } = incident;
+  const { id, startMs, endMs, outcome, downtimeMs, recordingBytes } = incident;
+  const details = detailsOf(incident);
   return (
     <tr>
       <td>{id}</td>
@@ -157,7 +173,7 @@ function StoredRow({ incident }: { readonly incident: StoredIncident }) {
       <td className={downtimeMs > 0 ? 'bad' : ''}>{downtimeMs === 0 ? '–' : sayDuration(downtimeMs)}</td>
       <td>{outcome === 'recovered' ? sayDuration(endMs - startMs) : outcome === 'ongoing' ? outcome : 'not before the cluster stopped'}</td>
       <td className="wide-cell">
-        <span className="cause">{withContainerLabels(hasGap ? withTakeover(cause) : cause, hostnames)}</span>{' '}
+        <span className="cause">{sayFaults(details.faults)}</span>{' '}
         {recordingBytes === 0 ? (
           <span className="quiet">(no recording)</span>
         ) : (
@@ -165,6 +181,7 @@ function StoredRow({ incident }: { readonly incident: StoredIncident }) {
             Replay
           </a>
         )}
+        <Outages {...details} />
       </td>
       <td>
         {recordingBytes > 0 && (
@@ -187,23 +204,23 @@ interface RowProps {
 
 function Row({ id, incident, moment, isOpen }: RowProps) {
   const { store } = moment;
-  const { seq, startMs, endMs, silentMs, cause, steps } = incident;
+  const { startMs, endMs, downtimeMs, faults, steps } = incident;
   const toggle = (): void => (isOpen ? session.go({ incident: null }) : openIncident(incident, endMs));
   return (
     // The button of the cause does the same for the keyboard.
     <tr aria-current={isOpen} onClick={({ target }) => (target as Element).closest('button') === null && toggle()}>
       {id !== null && <td>{id}</td>}
       <td>{sayWhen(startMs)}</td>
-      <td className={silentMs > 0 ? 'bad' : ''}>{silentMs === 0 ? '–' : sayDowntime(incident)}</td>
+      <td className={downtimeMs > 0 ? 'bad' : ''}>{downtimeMs === 0 ? '–' : sayDowntime(incident)}</td>
       <td>{endMs === null ? `${sayDuration(durationMs(incident, store.atMs))}, ongoing` : sayDuration(endMs - startMs)}</td>
       <td className="wide-cell">
         <button type="button" className="inline cause" aria-expanded={isOpen} onClick={toggle}>
-          <Mark tone={endMs === null ? 'bad' : 'plain'} size={10} />{' '}
-          {withoutIds(store, store.positionOf(seq), sayNamed(store, { seq, sentence: cause }))}
+          <Mark tone={endMs === null ? 'bad' : 'plain'} size={10} /> {sayFaults(faults)}
         </button>
+        <Outages {...incident} />
         <ol className="steps">
           {steps.map((step) => (
-            <li key={step.what}>
+            <li key={`${step.seq} ${step.what}`}>
               <button type="button" className="inline" onClick={() => session.travel(step.seq)} title={`${sayTime(step.atMs)}: go there`}>
                 {stepLabels[step.what]}
                 <span className="quiet">
@@ -215,9 +232,7 @@ function Row({ id, incident, moment, isOpen }: RowProps) {
           ))}
         </ol>
       </td>
-      <td>
-        <WatchButton incident={incident} />
-      </td>
+      <td>{isRetained(store, incident) ? <WatchButton incident={incident} /> : <span className="quiet">Its events were dropped</span>}</td>
     </tr>
   );
 }

@@ -6,7 +6,7 @@ import { labIn } from '../lab-facts.ts';
 import { clusterAt } from './cluster-at.ts';
 import { labelOf } from './containers.ts';
 import { faultsOf, gapsOf, incidentsOf } from './incidents.ts';
-import { sayNamed } from './names.ts';
+import { sayFaults, sayNamed } from './names.ts';
 import { toneOfNode } from './node-tone.ts';
 
 /** Returns the timeline's lanes. A lab has a lane for each node, and other programs one for each root machine. */
@@ -32,9 +32,7 @@ export function lanesOf(store: Store): readonly Lane[] {
   return [
     {
       name: 'Incidents',
-      spans: incidentsOf(store).map(({ seq, cause, startMs, endMs }) => {
-        return { startMs, endMs, tone: 'bad', word: sayNamed(store, { seq, sentence: cause }) };
-      }),
+      spans: incidentsOf(store).map(({ faults, startMs, endMs }) => ({ startMs, endMs, tone: 'bad', word: sayFaults(faults) })),
     },
     ...(faultsOf(store).length > 0 ? [{ name: 'Faults', spans: faultSpans(store) }] : []),
     ...(gapsOf(store).length > 0 ? [{ name: 'Gaps', spans: gapSpans(store) }] : []),

@@ -5,11 +5,12 @@ import type { Store } from '#inspector/web/model/store.ts';
 import { storyOf } from '#inspector/web/model/story-lines.ts';
 import type { EventCode } from '../../domain/events/catalog.ts';
 import type { ClusterFacts } from '../facts.ts';
+import { injectedCode } from '../incidents/derive.ts';
 import { clusterAt } from './cluster-at.ts';
 import { troublesIn } from './headline.ts';
-import { gapsOf, positionBefore, type Incident } from './incidents.ts';
-import { failoverPassagesOf, passagesOf, type ContainerPassage, type FailoverStage, type Passage } from './life-cycle.ts';
-import { sayNamed, withoutIds } from './names.ts';
+import { gapsOf, isRetained, positionBefore, type Incident } from './incidents.ts';
+import { failoverPassagesOf, passagesOf, stages, type ContainerPassage, type FailoverStage, type Passage } from './life-cycle.ts';
+import { sayFault, sayNamed, withoutIds } from './names.ts';
 
 export interface WalkStep {
   readonly position: number;
@@ -27,6 +28,8 @@ export interface Participant {
   readonly role: string;
   /** Its hostname before the incident, and its agent. */
   readonly name: string;
+  /** The same at its last stage. */
+  readonly lastName: string;
   /** From the one that held before the incident. */
   readonly passages: readonly ContainerPassage[];
 }
@@ -52,40 +55,46 @@ interface Range {
   readonly lines: readonly { readonly position: number; readonly line: DecisionEvent }[];
 }
 
-const roles = ['Leader', 'Old leader', 'New leader', 'Follower', 'New container'];
+const roles = ['Leader', 'Old leader', 'Interim leader', 'New leader', 'Follower', 'New container'];
 const between = (fromMs: number, toMs: number | null | undefined): number | null => (toMs == null ? null : toMs - fromMs);
 
-export const sayDowntime = ({ silentMs, failovers }: Incident): string =>
-  (failovers.some(({ isLowerBound }) => isLowerBound) ? 'at least ' : '') + sayDuration(silentMs);
+export const sayDowntime = ({ downtimeMs, failovers }: Incident): string =>
+  (failovers.some(({ isLowerBound }) => isLowerBound) ? 'at least ' : '') + sayDuration(downtimeMs);
 
 /** Returns `null` if the feed no longer has the incident's beginning. */
 export function walkthroughOf(store: Store, incident: Incident): Walkthrough | null {
   const from = positionBefore(store, incident);
-  const until = incident.endMs === null ? store.last : store.positionOf(incident.steps.at(-1)?.seq ?? store.seq);
+  const failover = failoverPassagesOf(store, from, store.positionAt(incident.endMs ?? Infinity));
+  // The facts show an open route just before the failover statechart does, and the last step needs a position of its own.
+  const end = Math.max(store.positionOf(incident.steps.at(-1)?.seq ?? store.seq), (failover.at(-1)?.position ?? from) + 1);
+  const until = incident.endMs === null ? store.last : Math.min(end, store.last);
   const [before, after] = [clusterAt(store, from), clusterAt(store, until)];
-  if (before === null || after === null || incident.seq < (store.entries.at(store.entries.first)?.seq ?? 0)) return null;
+  if (before === null || after === null || !isRetained(store, incident)) return null;
   const lines = storyOf(store).flatMap(({ position, line }) =>
     position > from && position < until && line.type === '@inspector.decision' ? { position, line } : [],
   );
   const range = { store, incident, from, until, before, after, lines };
   const participants = participantsOf(range);
-  const failover = failoverPassagesOf(store, from, until);
   const all = [
     ...participants.flatMap((each) => containerSteps(range, each)),
     ...failoverSteps(range, failover),
     ...troubleSteps(range, failover.length > 1),
-    ...lines.flatMap(({ position, line }) => (recoveryCodes.includes(line.code) ? stepOfLine(store, position, line, null) : [])),
+    ...lines.flatMap(({ position, line }) => (recoveryCodes.includes(line.code) ? stepOfLine(store, position, line) : [])),
   ].toSorted((a, b) => a.position - b.position);
   const leader = leaderIn(after) ?? 'no container';
   const uptime = gapsOf(store).length === 0 ? 'Jupyter kept serving' : 'no downtime was recorded';
-  const downtime = incident.silentMs === 0 ? uptime : `Jupyter was down for ${sayDowntime(incident)}`;
+  const times = incident.outages.length > 1 ? `, in ${incident.outages.length} outages` : '';
+  const downtime = incident.downtimeMs === 0 ? uptime : `Jupyter was down for ${sayDowntime(incident)}${times}`;
   const first = `At first, ${leaderIn(before) ?? 'no container'} leads etcd and hosts Jupyter.`;
   const last = `The cluster is healthy again: ${leader} leads, and ${downtime}.`;
+  // A retry repeats its sentence, but so does the next failover.
+  const roundOf = ({ position }: WalkStep): number =>
+    failover.filter((each) => each.stage === 'Serving again' && each.position < position).length;
+  const isNoRetry = (step: WalkStep): boolean =>
+    all.find((other) => other.sentence === step.sentence && roundOf(other) === roundOf(step)) === step;
   const steps = [
     { position: from, atMs: incident.startMs, sentence: first, tookMs: null },
-    ...triggerStep(range, all[0]),
-    // A retry repeats its sentence.
-    ...all.filter(({ sentence }, index) => all.findIndex((other) => other.sentence === sentence) === index),
+    ...[...triggerSteps(range, all), ...all.filter(isNoRetry)].toSorted((a, b) => a.position - b.position),
     ...(incident.endMs === null ? [] : [{ position: until, atMs: incident.endMs, sentence: last, tookMs: null }]),
   ];
   const [former, current] = [before, after].map(({ displayNames }) => displayNames?.[after.leader?.taskId ?? '']);
@@ -104,6 +113,15 @@ function nameIn({ displayNames = {}, agents }: ClusterFacts, taskId: string, age
   return `${displayNames[taskId] ?? 'a new container'} (${agent})`;
 }
 
+/** The facts at a position or, if this container already leads in them, the last ones in which it did not. */
+function factsBefore(store: Store, position: number, leader: string | null, fallback: ClusterFacts): ClusterFacts {
+  for (const [at] of store.facts.backwards(position)) {
+    const facts = clusterAt(store, at);
+    if (facts !== null && facts.leader?.taskId !== leader) return facts;
+  }
+  return fallback;
+}
+
 function leaderIn(facts: ClusterFacts): string | undefined {
   const leader = Object.values(facts.containers).find(({ taskId }) => taskId === facts.leader?.taskId);
   return leader && nameIn(facts, leader.taskId, leader.agentId);
@@ -119,24 +137,28 @@ function participantsOf({ store, from, until, before, after }: Range): Participa
     }),
     ({ taskId }) => taskId,
   );
-  const roleOf = (taskId: string): string => {
+  const roleOf = (taskId: string, passages: readonly ContainerPassage[]): string => {
     if (taskId === oldLeader) return taskId === newLeader ? 'Leader' : 'Old leader';
     if (taskId === newLeader) return 'New leader';
+    if (passages.some(({ stage, position }) => stage === 'Leader' && position > from)) return 'Interim leader';
     return Object.values(before.containers).some((each) => each.taskId === taskId) ? 'Follower' : 'New container';
   };
   return [...byTask]
     .map(([taskId, passages]) => ({
       taskId,
       passages,
-      role: roleOf(taskId),
+      role: roleOf(taskId, passages),
       name: nameIn(before, taskId, passages[0]?.agentId ?? null, after),
+      lastName: nameIn(clusterAt(store, passages.at(-1)?.position ?? until) ?? after, taskId, passages[0]?.agentId ?? null, after),
     }))
     .filter(({ role, passages }) => role !== 'Follower' || passages.length > 1)
     .toSorted((a, b) => roles.indexOf(a.role) - roles.indexOf(b.role));
 }
 
-function containerSteps({ store, incident, from, before, after }: Range, { taskId, name, passages }: Participant): WalkStep[] {
-  return passages.flatMap(({ stage, path, position, atMs, endMs, why, cause }, index): WalkStep[] => {
+function containerSteps({ store, incident, from, before, after }: Range, { taskId, passages }: Participant): WalkStep[] {
+  return passages.flatMap(({ stage, path, position, atMs, endMs, why, cause, agentId }, index): WalkStep[] => {
+    const isNew = stages.indexOf(stage) < stages.indexOf('Follower');
+    const name = nameIn(isNew ? before : factsBefore(store, position, stage === 'Leader' ? taskId : null, before), taskId, agentId, after);
     const step = (sentence: string, tookMs = between(atMs, endMs), isAtEnd = false): WalkStep[] =>
       position <= from ? [] : [{ position, atMs, sentence, tookMs, isAtEnd }];
     const previous = passages[index - 1]?.stage;
@@ -149,10 +171,12 @@ function containerSteps({ store, incident, from, before, after }: Range, { taskI
       return step(`${name.replace(/^a /, 'The ')} joins etcd${naming}.`);
     }
     if (stage === 'Follower' && previous === 'Lost') return step(`Mesos reaches ${name} again.`, null);
-    if (stage === 'Leader' && taskId !== before.leader?.taskId)
-      return step(`etcd elects ${name} as its leader, which takes the hostname ${before.name}-0.`, atMs - incident.startMs, true);
+    if (stage === 'Leader' && previous !== 'Hosting Jupyter' && name !== `${before.name}-0${name.slice(name.indexOf(' ('))}`) {
+      const sinceMs = incident.outages.findLast(({ cause }) => cause.atMs <= atMs)?.cause.atMs ?? incident.startMs;
+      return step(`etcd elects ${name} as its leader, which takes the hostname ${before.name}-0.`, atMs - sinceMs, true);
+    }
     if (stage !== 'Lost') return [];
-    if (path === 'lost')
+    if (path === 'lost' && cause === 'failure')
       return step(`Mesos reports that ${name} has died, so Regent asks for a replacement.`, between(atMs, passages[index + 1]?.endMs));
     if (path.startsWith('outOfReach')) return step(`Mesos cannot reach ${name}.`);
     const reason = withoutIds(store, position, sayNamed(store, { seq: store.entries.at(position)?.seq ?? 0, sentence: why }));
@@ -191,36 +215,41 @@ function troubleSteps({ store, from, until }: Range, hasFailover: boolean): Walk
     const title = titles.find((each) => history[index - 1]?.titles.includes(each) !== true);
     if (title === undefined) return [];
     const endMs = history.slice(index).find((later) => !later.titles.includes(title))?.atMs;
-    return { position, atMs, sentence: `${withoutIds(store, position, title)}.`, tookMs: between(atMs, endMs) };
+    return endMs === atMs ? [] : { position, atMs, sentence: `${withoutIds(store, position, title)}.`, tookMs: between(atMs, endMs) };
   });
 }
 
 const recoveryCodes: readonly (string | undefined)[] = ['quorum.forced', 'quorum.recovered', 'etcd.all_members_lost'] satisfies EventCode[];
 
-function stepOfLine(
-  store: Store,
-  position: number,
-  line: Pick<DecisionEvent, 'seq' | 'sentence' | 'atMs'>,
-  tookMs: number | null,
-): WalkStep {
-  const text = withoutIds(store, store.positionOf(line.seq), sayNamed(store, line)).replace(/^fault: /, 'A fault is injected: ');
-  // Hostnames and etcd keep their case.
-  return { position, atMs: line.atMs, sentence: `${text.replace(/^(?!etcd )[a-z](?=[a-z]* )/, (first) => first.toUpperCase())}.`, tookMs };
+/** Hostnames and etcd keep their case. */
+const asSentence = (text: string): string => `${text.replace(/^(?!etcd )[a-z](?=[a-z]* )/, (first) => first.toUpperCase())}.`;
+
+function stepOfLine(store: Store, position: number, line: DecisionEvent): WalkStep {
+  return { position, atMs: line.atMs, sentence: asSentence(withoutIds(store, position, sayNamed(store, line))), tookMs: null };
 }
 
-/** The injected fault, the reason for a switchover, or else what was logged before anything changed. */
-function triggerStep({ store, incident, from, lines }: Range, next: WalkStep | undefined): WalkStep[] {
-  const [failover] = incident.failovers;
-  const nextPosition = next?.position ?? Infinity;
-  const { line, position = from + 1 } =
-    lines.find((each) => each.line.isFault === true && each.line.atMs <= incident.startMs) ??
-    (failover?.kind === 'switchover'
-      ? { line: { seq: incident.seq, sentence: failover.cause, atMs: incident.startMs } }
-      : lines
-          .slice(0, 1)
-          .find((each) => each.position < nextPosition && !/^(?:leader.elected|container.lost)$/.test(each.line.code ?? ''))) ??
-    {};
-  if (line === undefined) return [];
-  // A killed daemon shows in the facts before its fault is logged.
-  return [stepOfLine(store, Math.min(position, nextPosition - 1), line, between(line.atMs, next?.atMs ?? incident.endMs))];
+/** Each injected fault and each reason for a switchover, or else the first fault, if it was logged before anything changed. */
+function triggerSteps({ store, incident, lines }: Range, others: readonly WalkStep[]): WalkStep[] {
+  const firstPosition = others[0]?.position ?? Infinity;
+  const faults = incident.faults.flatMap((fault) => {
+    if (fault.code !== injectedCode && fault.code !== 'leader.transferring') return [];
+    const sentence = asSentence((fault.code === injectedCode ? 'A fault is injected: ' : '') + sayFault(fault));
+    return { position: store.positionOf(fault.seq), atMs: fault.atMs, sentence };
+  });
+  const logged = lines
+    .filter(
+      ({ position, line }) =>
+        line.seq === incident.faults[0]?.seq && position < firstPosition && !/^container.(lost|evicting)$/.test(line.code ?? ''),
+    )
+    .map(({ position, line }) => stepOfLine(store, position, line));
+  return (faults.length > 0 ? faults : logged).map((step, index) => {
+    // A killed daemon shows in the facts before its fault is logged.
+    const effect = others.find(({ atMs, sentence }, k) =>
+      index === 0
+        ? k === 0 && step.atMs <= atMs
+        : atMs === step.atMs && step.sentence.includes('daemon') && sentence.startsWith('No daemon'),
+    );
+    const position = Math.min(step.position, (effect?.position ?? Infinity) - 1);
+    return { ...step, position, tookMs: between(step.atMs, others.find((next) => next.position > position)?.atMs ?? incident.endMs) };
+  });
 }

@@ -10,6 +10,7 @@ import { viewKeys } from '#inspector/web/view-keys.ts';
 import { clusterAt } from './cluster-at.ts';
 import { incidentsOf, type Incident } from './incidents.ts';
 import { currentStage, failoverStages, stages, type Passage } from './life-cycle.ts';
+import { sayOutage } from './names.ts';
 import { watchIncident } from './open-incident.ts';
 import { Strip } from './strip.tsx';
 import { sayDowntime, walkthroughOf, type Walkthrough, type WalkStep } from './walkthrough.ts';
@@ -86,14 +87,19 @@ function Player({ incident, walkthrough, moment }: PlayerProps) {
     current?.closest('ol')?.scrollTo({ top: current.offsetTop - 120 });
   }, [index]);
 
-  const lost = participants.filter(({ passages }) => ['Lost', 'Replacing'].includes(passages.at(-1)?.stage ?? ''));
-  const unnoticedMs = incident.failovers[0]?.detectionMs ?? 0;
+  const { faults, failovers, outages } = incident;
+  const gone = participants.filter(({ passages }) => ['Lost', 'Replacing'].includes(passages.at(-1)?.stage ?? ''));
+  const namesOf = (isFailure: boolean): string =>
+    gone.flatMap(({ passages, lastName }) => ((passages.at(-1)?.cause === 'failure') === isFailure ? lastName : [])).join(', ');
+  const [lost, stopped] = [namesOf(true), namesOf(false)];
+  const unnoticedMs = failovers.reduce((sum, { detectionMs }) => sum + (detectionMs ?? 0), 0);
   return (
     <div className="watch">
       <section className="watch-main" aria-label="Current step">
         <header className="buttons">
           <h2>
-            {isFailover(incident) ? 'Failover' : 'Incident'} at {sayTime(incident.startMs).slice(0, 8)}
+            {failovers.length > 1 ? `${failovers.length} failovers` : isFailover(incident) ? 'Failover' : 'Incident'} at{' '}
+            {sayTime(incident.startMs).slice(0, 8)}
           </h2>
           <span className="quiet grow">
             Step {index + 1} of {steps.length}
@@ -130,8 +136,14 @@ function Player({ incident, walkthrough, moment }: PlayerProps) {
           ))}
         </ol>
         <dl className="watch-outcome panel">
-          <dt>{lost.length > 0 && lost.every(({ passages }) => passages.at(-1)?.cause !== 'failure') ? 'Stopped' : 'Lost'}</dt>
-          <dd>{lost.map(({ name }) => name).join(', ') || 'no container'}</dd>
+          <dt>Lost</dt>
+          <dd>{lost || 'no container'}</dd>
+          {stopped !== '' && (
+            <>
+              <dt>Stopped</dt>
+              <dd>{stopped}</dd>
+            </>
+          )}
           <dt>Leader now</dt>
           <dd>
             {leader}
@@ -139,8 +151,14 @@ function Player({ incident, walkthrough, moment }: PlayerProps) {
           </dd>
           <dt>Downtime</dt>
           <dd>
-            {incident.silentMs === 0 ? 'none measured' : sayDowntime(incident)}
+            {incident.downtimeMs === 0 ? 'none measured' : sayDowntime(incident)}
             {unnoticedMs > 0 && <span className="quiet">, plus at most {sayDuration(unnoticedMs)} until it was noticed</span>}
+            {(faults.length > 1 || outages.length > 1) &&
+              outages.map((outage) => (
+                <p key={outage.startMs} className="quiet">
+                  {sayOutage(outage)}
+                </p>
+              ))}
           </dd>
         </dl>
       </aside>
@@ -164,11 +182,19 @@ function Rows({ incident, walkthrough: { participants, failover, steps }, moment
   const hostnames = clusterAt(store, position)?.displayNames ?? {};
   const sinceMs = store.entries.at(steps[0]?.position ?? -1)?.atMs ?? incident.startMs;
   const hasFailed =
-    incident.failovers.some((each) => each.kind === 'failover' && atMs >= each.atMs - (each.detectionMs ?? 0)) ||
+    incident.failovers.some(
+      (each) => each.kind === 'failover' && atMs >= each.atMs - (each.detectionMs ?? 0) && atMs < each.atMs + each.downtimeMs,
+    ) ||
     participants.some(
-      ({ role, passages }) => role === 'Old leader' && passages.some((each) => each.path === 'lost' && each.position <= position),
+      ({ role, passages }) =>
+        role === 'Old leader' &&
+        passages.some((each) => each.path === 'lost' && each.position <= position) &&
+        currentStage(failover, position) === 'Serving',
     );
-  const isBehind = hasFailed && position > (steps[0]?.position ?? position) && currentStage(failover, position) === 'Serving';
+  const isBehind =
+    hasFailed && position > (steps[0]?.position ?? position) && currentStage(failover, position)?.startsWith('Serving') === true;
+  // The stages of an earlier failover do not count as passed in the next.
+  const round = failover.findLastIndex((each, k) => each.stage === 'Serving again' && (failover[k + 1]?.position ?? Infinity) <= position);
   const row = (key: string, role: string, name: string, all: readonly string[], passages: readonly Passage[], note?: string) => (
     <section key={key} className="watch-row" aria-label={`${role}: ${name}`}>
       <h3>
@@ -186,7 +212,9 @@ function Rows({ incident, walkthrough: { participants, failover, steps }, moment
     <div className={isBehind ? 'watch-rows panel behind' : 'watch-rows panel'}>
       {participants.map(({ taskId, role, name, passages }) => {
         const hostname = hostnames[taskId];
-        const renamed = hostname === undefined || name.startsWith(`${hostname} `) ? undefined : `now named ${hostname}`;
+        const isGone = passages.findLast((each) => each.position <= position)?.stage.match(/Lost|Replacing/) != null;
+        const renamed =
+          hostname === undefined || name.startsWith(`${hostname} `) ? undefined : `${isGone ? 'last' : 'now'} named ${hostname}`;
         const note = passages.some(({ replacedAt = Infinity }) => replacedAt <= position) ? 'replaced' : renamed;
         return row(taskId, role, name.replace(/^a new container \((.*)\)$/, 'on $1'), stages, passages, note);
       })}
@@ -195,7 +223,7 @@ function Rows({ incident, walkthrough: { participants, failover, steps }, moment
         'Failover',
         'the statechart that moves Jupyter',
         failoverStages,
-        failover,
+        failover.slice(round + 1),
         isBehind ? 'has not reacted yet' : undefined,
       )}
     </div>

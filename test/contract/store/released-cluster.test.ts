@@ -35,7 +35,7 @@ import { requireFiles } from '../../../src/targets/local/share/choose-folder.ts'
 import { shareOf } from '../../../src/targets/local/share/share.ts';
 import { until } from '../../support/deadline.ts';
 import { startWebhook } from '../../support/receivers.ts';
-import { watchedIn } from '../../support/shown-recording.ts';
+import { incidentsIn, watchedIn } from '../../support/shown-recording.ts';
 import { eventually, spawnEtcd, stopEtcdProcess, type EtcdProcess } from '../ports/real-etcd.ts';
 import { noEtcd } from '../servers.ts';
 import { acquireLease } from '../../support/daemon-lease.ts';
@@ -204,6 +204,12 @@ function infraEtcdTests({ version, name: clusterName, events }: Release): void {
     const clusterAt = (seq: number) => clusterIn(feed.frameAt(seq) ?? assert.fail('no frame'));
     assert.partialDeepStrictEqual(clusterAt(feed.oldestSeq()), { whole: true, leader: { taskId: failovers[0].from.taskId } });
     assert.partialDeepStrictEqual(clusterAt(feed.state.seq), { whole: true, leader: { taskId: failovers[0].to.taskId } });
+  });
+
+  test('the replay of its killed leader has the cause and the downtime that it stored', async () => {
+    const [{ cause, hostnames, downtimeMs }] = readJson('history.json').incidents;
+    const fault = { sentence: cause, hostnames };
+    assert.partialDeepStrictEqual(incidentsIn(await replay(1)), [{ faults: [fault], outages: [{ cause: fault, downtimeMs }] }]);
   });
 
   if (version === '0.5.0') return;

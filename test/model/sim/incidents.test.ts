@@ -6,12 +6,12 @@ import type { Feed } from '#inspector/feed.ts';
 import type { FeedEvent } from '#inspector/feed-format.ts';
 import { storyOf } from '#inspector/web/model/story-lines.ts';
 import { Store } from '#inspector/web/model/store.ts';
-import { incidentLimits, incidentOf } from '../../../src/domain/monitoring/incidents.ts';
+import { incidentLimits, incidentOf, type Outage } from '../../../src/domain/monitoring/incidents.ts';
 import { fencingDelayMs } from '../../../src/domain/jupyter/serving-lease.ts';
 import { clusterIn } from '../../../src/inspector/facts.ts';
 import { clusterAt } from '../../../src/inspector/web/cluster-at.ts';
 import { IncidentArchive } from '../../../src/daemon/incidents/archive.ts';
-import { IncidentSummary } from '../../../src/daemon/incidents/summary.ts';
+import { deriveIncident } from '../../../src/inspector/incidents/derive.ts';
 import { frameOf } from '#inspector/feed-state.ts';
 import { gapsOf, incidentsOf } from '../../../src/inspector/web/incidents.ts';
 import { lanesOf } from '../../../src/inspector/web/lanes.ts';
@@ -61,14 +61,41 @@ test('a failover and a lost follower are replayed after a restart of the cluster
   assert.ok((store.entries.at(0)?.atMs ?? Infinity) < killedMs - 5_000, 'it starts before its cause');
   assert.equal(clusterAt(store, 0)?.leader?.taskId, leader);
   assert.equal(clusterAt(store, store.last)?.whole, true);
-  assert.partialDeepStrictEqual(incidentsOf(store), [{ silentMs: failover.downtimeMs, failovers: [failover] }]);
+  assert.partialDeepStrictEqual(incidentsOf(store), [{ downtimeMs: failover.downtimeMs, failovers: [failover] }]);
   assert.deepEqual([gapsOf(store), site.errors, restarted.errors], [[], [], []]);
+});
+
+test('overlapping faults are stored as the replay shows them, and only the fault of the leader causes downtime', async () => {
+  for (const first of ['kill-follower', 'rollout', 'kill-daemon', 'kill-leader']) {
+    await using site = await RecordedSite.start(1, undefined, undefined, 5);
+    const hosts = first === 'kill-leader' ? [site.leader] : [];
+    site.strike(first);
+    await site.pass({ rollout: 500, 'kill-leader': 1_000 }[first] ?? 0);
+    hosts.push(site.leader);
+    site.strike('kill-leader');
+    await site.pass(10_000);
+    await site.settle();
+    const [{ faults = [], outages = [] } = assert.fail()] = await site.daemon.library.list();
+    const all = JSON.stringify({ first, faults, outages });
+    const expected = { 'kill-follower': /is lost/, rollout: /replaced by a rollout/, 'kill-daemon': /daemon stopped unexpectedly/ }[first];
+    assert.ok(
+      faults.length >= 2 && faults.some(({ sentence }) => expected?.test(sentence) !== false && !sentence.includes(hosts.at(-1) ?? '')),
+      all,
+    );
+    const losses = hosts.map((host) => ({ cause: { code: 'container.lost', hostnames: { [host]: 'sim-0' } } }));
+    assert.partialDeepStrictEqual(outages.slice(0, hosts.length), losses, all);
+    assert.equal((outages[0]?.daemonWaitMs ?? 0) > 0, first === 'kill-daemon', all);
+    const shown = incidentsOf(await replay(site, 1)).flatMap((incident) => incident.outages);
+    const essence = ({ downtimeMs, cause: { sentence, hostnames, agents } }: Outage) => ({ downtimeMs, sentence, hostnames, agents });
+    assert.deepEqual(shown.map(essence), outages.map(essence));
+  }
 });
 
 test('a failed job or backup, or a refused login, is not the cause of an incident', async () => {
   await using site = await RecordedSite.start(1);
-  const summary = new IncidentSummary(clusterIn(frameOf(site.daemon.inspector.feed.state)) ?? assert.fail(), 0, false);
-  const causeAfter = (code: string) => (summary.noteDecision({ code, severity: 'warning', sentence: code }), summary.at(1).causeCode);
+  const state = { seq: 0, atMs: 0, facts: clusterIn(frameOf(site.daemon.inspector.feed.state)) ?? assert.fail() };
+  const causeAfter = (code: string) =>
+    deriveIncident([state, { ...state, line: { code, severity: 'warning', sentence: code } }, state], 1).faults[0]?.code;
   const codes = ['job.failed', 'backup.failed', 'login.refused', 'store.write_failed'];
   assert.deepEqual(codes.map(causeAfter), [null, null, null, 'store.write_failed']);
 });
@@ -196,7 +223,7 @@ test('a takeover from a daemon that stored nothing is an incident too', async ()
   await site.pass(10_000);
   await site.settle();
   assert.partialDeepStrictEqual(await site.daemon.library.list(), [{ id: 1, hasGap: true, outcome: 'recovered', downtimeMs: 0 }]);
-  assert.match(incidentsOf(await replay(site, 1))[0]?.cause ?? '', /the active daemon stopped/);
+  assert.match(incidentsOf(await replay(site, 1))[0]?.faults[0]?.sentence ?? '', /the active daemon stopped/);
 });
 
 test('the cause of a takeover says whether the previous daemon was asked to stop', async () => {

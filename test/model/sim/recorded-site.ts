@@ -39,18 +39,19 @@ export class RecordedSite implements AsyncDisposable {
   readonly #saving = new Set<IncidentRecorder>();
   readonly #startedMs: number;
   #answeredMs: number | undefined;
+  #refusingSinceMs: number | undefined;
   #ticker: NodeJS.Timeout | undefined;
 
-  private constructor(seed: number, store: MemoryIncidents, startedMs: number) {
+  private constructor(seed: number, store: MemoryIncidents, startedMs: number, size: number) {
     this.store = store;
     this.#startedMs = startedMs;
     this.#random = new Random(seed);
-    this.world = new SimWorld({ seed, size: 3, agents: 4, standbys: 1, inspect: (place, actor) => this.#watch(place, actor) });
+    this.world = new SimWorld({ seed, size, agents: size + 1, standbys: 1, inspect: (place, actor) => this.#watch(place, actor) });
   }
 
   /** Resolves once the cluster is healthy. @param store that of an earlier site, to simulate a restart of the cluster */
-  static async start(seed: number, store = new MemoryIncidents(), startedMs = Date.UTC(2030, 0, 1)): Promise<RecordedSite> {
-    const site = new RecordedSite(seed, store, startedMs);
+  static async start(seed: number, store = new MemoryIncidents(), startedMs = Date.UTC(2030, 0, 1), size = 3): Promise<RecordedSite> {
+    const site = new RecordedSite(seed, store, startedMs, size);
     site.world.startDaemon();
     await site.settle();
     return site;
@@ -92,7 +93,9 @@ export class RecordedSite implements AsyncDisposable {
 
   async pass(forMs: number): Promise<void> {
     for (let passedMs = 0; passedMs < forMs; passedMs += stepMs) {
-      if (this.world.gateways.every((gateway) => this.world.user.answering(gateway) !== null)) this.#answeredMs = this.now();
+      const answers = this.world.gateways.every((gateway) => this.world.user.answering(gateway) !== null);
+      if (answers) this.#answeredMs = this.now();
+      this.#refusingSinceMs = answers ? undefined : (this.#refusingSinceMs ?? this.now());
       await this.world.run(stepMs);
       for (const recorder of this.#saving) await recorder.read(async () => this.#saving.delete(recorder));
     }
@@ -158,7 +161,7 @@ export class RecordedSite implements AsyncDisposable {
     queueMicrotask(() =>
       watchFailovers(actor(), {
         now: this.now,
-        refusingSinceMs: () => undefined,
+        refusingSinceMs: () => this.#refusingSinceMs,
         lastSeen: () => ({ jupyterMs: this.#answeredMs }),
         onFailover: (failover) => {
           latest = { failover };

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { printHistory } from '../../../src/cli/commands/history.ts';
 import type { Failover } from '../../../src/domain/monitoring/failovers.ts';
-import { takeoverCause, withTakeover } from '../../../src/domain/monitoring/incidents.ts';
+import { daemonStopped, detailsOf, type Incident } from '../../../src/domain/monitoring/incidents.ts';
 import type { Cluster } from '../../../src/targets/target.ts';
 
 const failover: Failover = {
@@ -17,9 +17,13 @@ const failover: Failover = {
   isLowerBound: false,
 };
 
-async function printed(json: boolean): Promise<string> {
+async function printed(json: boolean, incidents: readonly Incident[] = [], shown = failover): Promise<string> {
   let text = '';
-  const cluster = { name: 'lab', requireOperatorApi() {}, api: { call: async () => ({ failovers: [failover] }) } } as unknown as Cluster;
+  const cluster = {
+    name: 'lab',
+    requireOperatorApi() {},
+    api: { call: async () => ({ failovers: [{ ...shown, incident: 1 }], incidents }) },
+  } as unknown as Cluster;
   await printHistory(cluster, { out: (part) => (text += part), err() {}, move() {}, json, quiet: false, redraw: false });
   return text;
 }
@@ -29,8 +33,42 @@ test("history prints the inspector's labels, and its JSON keeps the task ids", a
   assert.partialDeepStrictEqual(JSON.parse(await printed(true)), { failovers: [failover] });
 });
 
+const entry: Incident = {
+  id: 1,
+  startMs: 0,
+  endMs: 900,
+  outcome: 'recovered',
+  cause: '',
+  causeCode: null,
+  hostnames: {},
+  downtimeMs: 250,
+  hasGap: true,
+  recordingBytes: 0,
+};
+
 test('the cause of a takeover does not rule out a planned restart, and a stored cause of 0.6.0 is not repeated', () => {
-  assert.match(takeoverCause, /planned restart/);
-  for (const cause of [takeoverCause, 'the active daemon stopped, and another one took over']) assert.equal(withTakeover(cause), cause);
-  assert.equal(withTakeover('lab-0 is lost'), 'the active daemon stopped; lab-0 is lost');
+  const faultsOf = (cause: string) => detailsOf({ ...entry, cause }).faults.map(({ sentence }) => sentence);
+  assert.match(daemonStopped(undefined), /planned restart/);
+  for (const cause of [daemonStopped(undefined), 'the active daemon stopped, and another one took over'])
+    assert.deepEqual(faultsOf(cause), [cause]);
+  assert.deepEqual(faultsOf('lab-0 is lost'), ['the active daemon stopped', 'lab-0 is lost']);
+});
+
+test("history adds a row for the faults of an incident that are not its failover's cause", async () => {
+  const fault = (sentence: string) => ({ atMs: 0, code: null, sentence, hostnames: { 'lab-s1-g104-i1': 'lab-1' }, agents: {} });
+  const outages = [{ startMs: 0, downtimeMs: 250, cause: fault(failover.cause), daemonWaitMs: 200 }];
+  const faults = [daemonStopped(false), 'lab-s1-g104-i1 is lost', failover.cause].map(fault);
+  assert.match(
+    await printed(false, [{ ...entry, faults, outages }]),
+    / 1 +failover .*\n.* 1 +takeover +- +- +- +the active daemon stopped unexpectedly; lab-1 \(s1-i1\) is lost; Jupyter waited at least 200 ms for a daemon\n/,
+  );
+  for (const only of [entry, { ...entry, faults: faults.slice(2), outages }])
+    assert.equal(await printed(false, [only]), await printed(false));
+});
+
+test('a failover that no event explains has the cause of its outage', async () => {
+  const cause = { atMs: 0, code: null, sentence: 'Jupyter exited', hostnames: {}, agents: {} };
+  const incident = { ...entry, faults: [cause], outages: [{ startMs: 0, downtimeMs: 250, cause, daemonWaitMs: 0 }] };
+  const text = await printed(false, [incident], { ...failover, cause: 'etcd elected another leader', causeCode: null });
+  assert.match(text, /CAUSE\n.* failover .* Jupyter exited\n$/);
 });

@@ -180,8 +180,9 @@ async function loadHistory(): Promise<void> {
       else if (message.type === 'frame' && message.seq > store.seq) store.frame(message, message.seq - store.seq);
     }
     hasRoom = store.entries.end < capacity * 0.75;
+    const previous = session.store;
     session.begin(store);
-    plugin.onHistory();
+    plugin.onHistory(previous);
     const { moment } = session.place;
     if (moment !== null && moment < (store.entries.at(store.entries.first)?.seq ?? 0))
       session.say('That moment is no longer retained. Showing the oldest one.');

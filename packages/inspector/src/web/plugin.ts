@@ -23,8 +23,8 @@ export interface Plugin {
   readonly firstViews: readonly View[];
   readonly lastViews: readonly View[];
   readonly displayHooks: DisplayHooks;
-  /** Called when the history has been loaded into the session's store. */
-  readonly onHistory: () => void;
+  /** Called when the history has been loaded into a new store, which has replaced `previous` in the session. */
+  readonly onHistory: (previous: Store) => void;
 }
 
 export const plugin: Omit<Plugin, 'displayHooks'> = { title: 'XState inspector', firstViews: [], lastViews: [], onHistory: () => {} };

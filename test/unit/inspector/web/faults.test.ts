@@ -145,7 +145,7 @@ for (const { name } of faults)
       const sum = (values: readonly number[]): number => values.reduce((a, b) => a + b, 0);
       const trueMs = sampleMs * samples.filter(({ isServing }) => !isServing).length;
       const leaderlessMs = sampleMs * samples.filter(({ isServing, isLeaderRouted }) => isServing && !isLeaderRouted).length;
-      const shownMs = sum(incidents.map(({ silentMs }) => silentMs));
+      const shownMs = sum(incidents.map(({ downtimeMs }) => downtimeMs));
       const failovers = incidents.flatMap((incident) => incident.failovers);
       const toleranceMs = 3 * sampleMs * (1 + failovers.length);
       const unnoticedMs = sum(failovers.map(({ detectionMs }) => detectionMs ?? 0));

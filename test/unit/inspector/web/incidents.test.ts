@@ -5,7 +5,7 @@ import { LiveWorld } from '../../../../src/demo/live-world.ts';
 import { find } from '#inspector/web/model/find.ts';
 import type { ClusterFacts } from '../../../../src/inspector/facts.ts';
 import { incidentsOf } from '../../../../src/inspector/web/incidents.ts';
-import { sayActorAt, sayNamed } from '../../../../src/inspector/web/names.ts';
+import { sayActorAt, sayFaults, sayNamed } from '../../../../src/inspector/web/names.ts';
 import { sayTime } from '#inspector/web/model/say.ts';
 import { Store } from '#inspector/web/model/store.ts';
 
@@ -25,10 +25,11 @@ test('a killed leader is one incident, with its steps from fault to recovery and
     await world.pass(60_000);
     const incidents = incidentsOf(store);
     assert.equal(incidents.length, 1);
-    const { steps, startMs, endMs, silentMs, cause, seq, failures, lag } = incidents[0] ?? assert.fail();
+    const { steps, startMs, endMs, downtimeMs, faults, seq, failures, lag } = incidents[0] ?? assert.fail();
     // The election does not wait for Mesos to report the loss.
     assert.match(steps.map(({ what }) => what).join(), /^fault,(lost,elected|elected,lost),exposed,whole$/);
-    assert.ok(silentMs > 0 && silentMs < (endMs ?? 0) - startMs, `${silentMs} ms of downtime`);
+    const cause = faults[0]?.sentence ?? assert.fail();
+    assert.ok(downtimeMs > 0 && downtimeMs < (endMs ?? 0) - startMs, `${downtimeMs} ms of downtime`);
     assert.ok(failures > 0 && lag >= 0, `${failures} failures, ${lag} entries behind`);
     const fault = store.entries.at(store.positionOf(seq));
     assert.ok(fault?.type === '@inspector.decision' && fault.sentence.endsWith(cause));
@@ -73,7 +74,7 @@ function factsOf(containers: string, leader: number | null, epoch: number, host:
     daemons: [{ leads: true }],
     // The gateway queues the probes during a short failover, so none fails.
     gateways: [{ answers: true }],
-    waitingFor: [],
+    waitingFor: entries.flatMap(({ name, etcd }) => (etcd.healthy ? [] : `etcd in ${name} is unresponsive`)),
   } as unknown as ClusterFacts;
 }
 
@@ -99,8 +100,8 @@ test('a leader whose loss is reported after the election keeps its name and role
     5_600: factsOf('lab-2! lab-1 lab-0', 2, 3, 2),
     9_000: factsOf('new lab-1 lab-0', 2, 3, 2),
   });
-  const [{ seq, cause, silentMs } = assert.fail()] = incidentsOf(store);
-  assert.deepEqual([sayNamed(store, { seq, sentence: cause }), silentMs], ['the leader lab-0 (s0-i1) is lost: TASK_FAILED', 600]);
+  const [{ faults, downtimeMs } = assert.fail()] = incidentsOf(store);
+  assert.deepEqual([sayFaults(faults), downtimeMs], ['the leader lab-0 (s0-i1) is lost: TASK_FAILED', 600]);
   assert.equal(sayNamed(store, { seq: 5, sentence: 'lab-s0-g1-i1, lab-s2-g1-i1' }), 'lab-0 (s0-i1), lab-0 (s2-i1)');
 });
 
@@ -114,10 +115,10 @@ test('a lost follower, or a leader that misses a poll, causes no downtime', () =
     9_000: factsOf('lab-0 lab-1 new', 0, 1, 0),
   });
   assert.deepEqual(
-    incidentsOf(store).map(({ cause, silentMs }) => [cause, silentMs]),
+    incidentsOf(store).map(({ faults, downtimeMs }) => [sayFaults(faults), downtimeMs]),
     [
-      ['unknown', 0],
-      ['the follower lab-s2-g1-i1 is lost: TASK_FAILED', 0],
+      ['etcd in lab-0 is unresponsive', 0],
+      ['the follower lab-2 (s2-i1) is lost: TASK_FAILED', 0],
     ],
   );
 });

@@ -8,6 +8,7 @@ import { evenly } from '#inspector/web/model/activity.ts';
 import { blocksOf, rootLanes, sayRoots, type Span } from '#inspector/web/model/lanes.ts';
 import { Store } from '#inspector/web/model/store.ts';
 import { LiveWorld } from '../../../../src/demo/live-world.ts';
+import { containerLabel } from '../../../../src/domain/containers/container-labels.ts';
 import type { ClusterFacts } from '../../../../src/inspector/facts.ts';
 import { lanesOf } from '../../../../src/inspector/web/lanes.ts';
 
@@ -96,6 +97,7 @@ test('a cluster has lanes for its incidents, leader, term, epoch and containers'
   try {
     world.begin();
     await world.pass(60_000);
+    const { taskId, agentId } = world.simulation.containers.all.get(world.simulation.leader ?? '') ?? assert.fail();
     world.strike('kill-leader');
     await world.pass(60_000);
     const lanes = new Map(lanesOf(store).map(({ name, spans }) => [name, spans]));
@@ -104,11 +106,11 @@ test('a cluster has lanes for its incidents, leader, term, epoch and containers'
     assert.match(labels.join(), /^demo-0 \(s\d-i1\),demo-1 \(s\d-i\d\),demo-2 \(s\d-i\d\)$/);
     const labelsOf = (name: string): string[] => lanes.get(name)?.map(({ word }) => word) ?? [];
     assert.equal(labelsOf('Incidents').length, 1);
-    assert.match(labelsOf('Incidents')[0] ?? '', /^SIGKILL to the leader demo-0/);
+    assert.equal(labelsOf('Incidents')[0], `SIGKILL to the leader demo-0 (${agentId})`);
     // The simulator decides which of the two orders below this is.
     const [before, after, ...later] = labelsOf('Leader').filter((word) => word !== 'no leader');
     assert.deepEqual([after, later], [labels[0], []]);
-    assert.ok(before !== after && labelsOf('Incidents')[0]?.endsWith(before ?? '?'), 'the lane names the leader that was killed');
+    assert.equal(before, containerLabel(taskId, 'demo-0'));
     const terms = labelsOf('Term').map(Number);
     assert.ok(terms.length >= 2 && terms.every((term, k) => k === 0 || term > (terms[k - 1] ?? 0)), terms.join());
     assert.ok(labelsOf('Epoch').length >= 2);

@@ -1,0 +1,34 @@
+/** Turns a derived incident into its entry in the archive. */
+import { detailsOf, incidentLimits, isDaemonStop, type Fault, type Incident } from '../../domain/monitoring/incidents.ts';
+import type { DerivedIncident } from '../../inspector/incidents/derive.ts';
+
+/** @param earlier the entry that earlier daemons stored for this incident */
+export function entryOf(derived: DerivedIncident, earlier: Incident | undefined, nowMs: number): Omit<Incident, 'id' | 'recordingBytes'> {
+  const before = earlier === undefined ? { faults: [], outages: [] } : detailsOf(earlier);
+  // Sequence numbers mean nothing outside their daemon's feed.
+  const stored = ({ atMs, code, sentence, hostnames, agents }: Fault): Fault => ({ atMs, code, sentence, hostnames, agents });
+  const isKnown = (fault: Fault): boolean => !isDaemonStop(fault) && before.faults.some(({ sentence }) => sentence === fault.sentence);
+  const faults = [...before.faults, ...derived.faults.filter((fault) => !isKnown(fault)).map(stored)];
+  // A standby's probes failed at the same time as those of the daemon that it replaced.
+  const resumedMs = derived.outages[0]?.startMs ?? Infinity;
+  const ended = before.outages.map((each) => ({ ...each, downtimeMs: Math.round(Math.min(each.downtimeMs, resumedMs - each.startMs)) }));
+  const overlapMs = before.outages.reduce((sum, each, index) => sum + each.downtimeMs - Math.max(0, ended[index]?.downtimeMs ?? 0), 0);
+  const outages = [
+    ...ended.filter(({ downtimeMs }) => downtimeMs > 0),
+    ...derived.outages.map((each) => ({ ...each, cause: stored(each.cause) })),
+  ];
+  const longest = outages.toSorted((a, b) => b.downtimeMs - a.downtimeMs)[0];
+  const { sentence, code, hostnames } = longest?.cause ?? faults.find((fault) => !isDaemonStop(fault)) ?? (faults[0] as Fault);
+  return {
+    startMs: earlier?.startMs ?? derived.startMs,
+    endMs: derived.endMs ?? nowMs,
+    outcome: derived.endMs === null ? 'ongoing' : 'recovered',
+    cause: sentence,
+    causeCode: code,
+    hostnames,
+    downtimeMs: (earlier?.downtimeMs ?? 0) - overlapMs + derived.downtimeMs,
+    faults: faults.slice(0, incidentLimits.details),
+    outages: outages.slice(0, incidentLimits.details),
+    hasGap: faults.some(isDaemonStop),
+  };
+}
