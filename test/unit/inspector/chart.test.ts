@@ -305,3 +305,18 @@ test("a definition's id is the same for the same machine and differs between mac
   assert.equal(definitionOf(storageMachine).id, definitionOf(storageMachine.provide({})).id);
   assert.notEqual(definitionOf(storageMachine).id, definitionOf(failoverMachine).id);
 });
+
+test("a parallel state's event with several targets has an arrow in each region", async () => {
+  const region = { initial: 'x', states: { x: { on: { go: 'y' } }, y: {} } };
+  const machine = createMachine({
+    id: 'm',
+    type: 'parallel',
+    on: { reset: { target: ['.a.x', '.b.y'] } },
+    states: { a: region, b: region },
+  });
+  const { edges } = await mainPathOf(machine);
+  assert.deepEqual(
+    edges.flatMap(({ id, label }) => (label[0] === 'reset' ? id : [])),
+    ['m.a#any→m.a.x', 'm.b#any→m.b.y'],
+  );
+});

@@ -265,8 +265,14 @@ function arrowsOf(root: StateDefinition, collapsed: ReadonlySet<string>): { arro
     for (const transition of state.transitions.filter((one) => !isLine(state, one))) {
       for (const id of transition.targets) {
         const into = paths.get(id) ?? [];
-        const depth = out.findLastIndex((ancestor, index) => ancestor === into[index]);
-        const [level, from, to, target] = [out[depth], out[depth + 1], into[depth + 1], into.at(-1)];
+        const shared = out.findLastIndex((ancestor, index) => ancestor === into[index]);
+        // A parallel state that resets several of its regions gets an arrow in each.
+        const isFork = transition.targets.length > 1 && out[shared] === state && state.type === 'parallel';
+        const region = into.findIndex(({ type }, index) => index > shared && type === 'compound');
+        const isInRegion =
+          isFork && region >= 0 && region < into.length - 1 && !into.slice(0, region + 1).some((above) => collapsed.has(above.id));
+        const depth = isInRegion ? region : shared;
+        const [level, from, to, target] = [into[depth], out[depth + 1], into[depth + 1], into.at(-1)];
         if (level === undefined || target === undefined || out.slice(0, depth + 1).some((above) => collapsed.has(above.id))) continue;
         const ref = { source: state.id, event: transition.event, index: transition.index };
         const [trigger = '', ...more] = labelOf(state, transition);
