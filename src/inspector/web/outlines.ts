@@ -1,4 +1,4 @@
-/** The main paths through the container and cluster statecharts. */
+/** The main paths through the container, failover and cluster statecharts. */
 import type { Outline } from '#inspector/chart/outline.ts';
 import type { MachineDefinition } from '#inspector/feed-format.ts';
 import { releasedPath, type ShownChart } from '../../domain/monitoring/released-names.ts';
@@ -37,6 +37,25 @@ const container: Outline = {
     'alive.member.*': [136, 420],
     'alive.member.leader.*': [700, 420],
   },
+};
+
+/** A clockwise loop that is low enough for a laptop's screen: closing at the top, fencing in the middle, opening at the bottom. */
+const failover: Outline = {
+  width: 1_110,
+  height: 440,
+  main: {
+    resuming: [0, 10],
+    serving: [270, 10],
+    closingRoute: [760, 10],
+    'fencingOldJupyter.gateways': [440, 190],
+    'fencingOldJupyter.oldJupyter': [606, 190],
+    'fencingOldJupyter.newLease': [772, 190],
+    'fencingOldJupyter.oldLease': [938, 190],
+    startingJupyter: [860, 380],
+    openingRoute: [480, 380],
+    confirmingLeader: [130, 380],
+  },
+  side: { rereadingRoute: [0, 190] },
 };
 
 type Corner = Outline['main'][string];
@@ -105,6 +124,7 @@ function asReleased(chart: ShownChart, outline: Outline): Outline {
 const outlines: readonly (readonly [machineId: string, keys: readonly string[], outline: Outline])[] = [
   ['container', ['awaitingOffer', 'alive', 'replacing'], container],
   ['container', ['wanted', 'alive', 'replacing'], asReleased('container', container)],
+  ['failover', ['serving', 'closingRoute', 'fencingOldJupyter'], failover],
   ['cluster', ['acquiringLease', 'managing'], cluster],
   ['cluster', ['takingCharge', 'serving'], asReleased('cluster', cluster)],
 ];

@@ -5,16 +5,19 @@ import { createMachine } from 'xstate';
 import { layoutChart } from '#inspector/chart/layout.ts';
 import { openingOf, revealing, statesMatching } from '#inspector/chart/opening.ts';
 import { outlineChart } from '#inspector/chart/outline.ts';
+import { passedIn, withFired } from '#inspector/chart/passed.ts';
 import { isOverlapping, isThrough, segmentsOf } from '#inspector/chart/segments.ts';
-import { pathTo, statesIn } from '#inspector/chart/tree.ts';
+import { keyOf, pathTo, statesIn } from '#inspector/chart/tree.ts';
 import { definitionOf } from '#inspector/definition.ts';
 import type { MachineDefinition } from '#inspector/feed-format.ts';
 import { layoutEngine } from '../../../tools/statecharts.ts';
 import { outlineOf } from '../../../src/inspector/web/outlines.ts';
 import { clusterMachine } from '../../../src/machines/cluster/cluster.machine.ts';
 import { containerMachine } from '../../../src/machines/containers/container.machine.ts';
+import { failoverMachine } from '../../../src/machines/failover/failover.machine.ts';
 
 const container = definitionOf(containerMachine);
+const failover = definitionOf(failoverMachine);
 const cluster = definitionOf(clusterMachine);
 
 const advice = 'place the states in src/inspector/web/outlines.ts, and list the main path in test/unit/inspector/outline.test.ts';
@@ -50,10 +53,11 @@ test('the container chart shows the lifecycle in order, joined by labelled arrow
   );
 });
 
-test('whichever state of a container or a serving cluster is active, it is drawn, and no arrow runs through a state', () => {
+test('whichever state of a container, a failover or a serving cluster is active, it is drawn, and no arrow runs through a state', () => {
   const serving = pathTo(cluster.root, 'cluster.managing').at(-1) ?? assert.fail();
   for (const [definition, part] of [
     [container, container.root],
+    [failover, failover.root],
     [cluster, serving],
   ] as const) {
     for (const { id } of statesIn(part).filter(({ states }) => states.length === 0)) {
@@ -92,4 +96,23 @@ test('the search finds folded states, however their names are spelled, and event
   assert.deepEqual(statesMatching(container, 'Hosting-Jupyter'), ['container.alive.member.leader.hostingJupyter']);
   assert.deepEqual(statesMatching(container, 'offer.assigned'), ['container.awaitingOffer']);
   assert.deepEqual(statesMatching(container, ' '), []);
+});
+
+test('a folded state is numbered once, however many of its states were passed', () => {
+  const chart = chartAt(failover, 'failover.openingRoute') ?? assert.fail();
+  const trail = ['closingRoute.writing', 'closingRoute.closed', 'startingJupyter.starting', 'startingJupyter.started', 'openingRoute'];
+  const states = trail.map((path) => pathTo(failover.root, `failover.${path}`).at(-1) ?? assert.fail(path));
+  assert.deepEqual(
+    passedIn(chart, failover, states).map(({ title }) => title),
+    ['closingRoute', 'startingJupyter', 'openingRoute'],
+  );
+});
+
+test('of the events on an arrow, the one that fired is marked, even if the label had no room for it', () => {
+  const chart = chartAt(failover, 'failover.openingRoute') ?? assert.fail();
+  for (const event of ['leader.changed', 'container.gone', 'jupyter.died']) {
+    const { edges } = withFired(chart, failover, [keyOf('failover.serving', { event, index: 0 })]);
+    const marked = edges.flatMap(({ label, firedLines = [] }) => firedLines.map((line) => label[line]?.split(/[ ,]/)[0]));
+    assert.deepEqual(marked, [event]);
+  }
 });

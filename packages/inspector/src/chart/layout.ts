@@ -33,6 +33,8 @@ export interface PlacedEdge extends ChartEdge {
   /** From the border of the source to that of the target. */
   readonly points: readonly { readonly x: number; readonly y: number }[];
   readonly labelBox: Box | null;
+  /** If it was recently taken, the indexes of the label's lines that name the event. */
+  readonly firedLines?: readonly number[];
 }
 
 export async function layoutChart(definition: MachineDefinition, engine: LayoutEngine, options: ChartOptions = {}): Promise<Chart> {

@@ -154,6 +154,7 @@ function labelOf({ invokes }: StateDefinition, transition: TransitionDefinition)
   const { kind, guardLabel: guard = transition.guard } = transition;
   if (guard === undefined) return [triggerOf(transition, invokes)];
   const text = `${kind === 'always' ? '' : `${triggerOf(transition, invokes)} `}[${guard.replace(/^\((.*)\)$/, '$1')}]`;
-  const lines = text.length <= maxLineLength ? [text] : text.split(/ (?=and |or |\[)/);
+  const parts = text.length <= maxLineLength ? [text] : text.split(/ (?=and |or |\[)/);
+  const lines = [...parts.slice(0, maxLabelLines - 1), parts.slice(maxLabelLines - 1).join(' ')].filter((line) => line !== '');
   return lines.map((line) => (line.length <= maxLineLength ? line : `${line.slice(0, maxLineLength - 1)}…`));
 }

@@ -13,7 +13,7 @@ const maxVisits = 200;
 export interface Trail {
   /** Leaf states, in the order of their latest entry. A state that has been active all along is not among them. */
   readonly states: readonly StateDefinition[];
-  /** The keys of the transitions that were taken on the way. */
+  /** The keys of the transitions that were taken on the way, the latest first. */
   readonly transitions: readonly string[];
 }
 

@@ -3,7 +3,6 @@ import { useEffect, useLayoutEffect, useRef, useState, type KeyboardEvent, type 
 import type { Box, Chart } from '../../chart/layout.ts';
 import { sayFolded } from '../../chart/main-path.ts';
 import { legibleScale } from '../../chart/opening.ts';
-import type { StateDefinition } from '../../feed-format.ts';
 import { session } from '../session.ts';
 import { viewKeys } from '../view-keys.ts';
 import { Drawing } from './chart-drawing.tsx';
@@ -28,8 +27,8 @@ interface CanvasProps {
   /** The last transitions taken, as one `source|event|index` per line. */
   readonly taken: string;
   readonly possible: ReadonlySet<string>;
-  readonly trail: readonly StateDefinition[];
-  readonly marks: ReadonlyMap<string, readonly number[]>;
+  /** The boxes that were recently passed, oldest first. */
+  readonly trail: Chart['states'];
   /** Only the names of states are shown. */
   readonly isOverview: boolean;
   readonly isWhole: boolean;
@@ -60,7 +59,7 @@ const choose = (state: string | null): void => session.go({ state });
 
 export function ChartCanvas(props: CanvasProps) {
   const { chart, viewKey, name, active, taken, isOverview, isWhole, chosen, search, found, onSearch, onFold, onWhole, onDetails } = props;
-  const { possible, trail, marks } = props;
+  const { possible, trail } = props;
   const [hovered, setHovered] = useState<string | null>(null);
   const place = useRef<HTMLDivElement>(null);
   const inner = useRef<SVGGElement>(null);
@@ -116,7 +115,7 @@ export function ChartCanvas(props: CanvasProps) {
     show({ scale: next, x: x - ((x - left) * next) / scale, y: y - ((y - top) * next) / scale });
   };
 
-  /** Fits the whole chart if its text stays legible, and otherwise centres on an active state. */
+  /** Fits the whole chart if its text stays legible, and otherwise centres on an active state and the path that led to it. */
   const begin = (): void => {
     fit();
     const least = legibleScale;
@@ -132,6 +131,11 @@ export function ChartCanvas(props: CanvasProps) {
     // Prefer the active state that has the most other active states in view.
     const leaf = leaves.toSorted((a, b) => beside(b) - beside(a))[0];
     if (leaf === undefined) return;
+    const top = topOf();
+    const path = trail.reduceRight((sofar: Box, box) => {
+      const both = enclosing([sofar, box]);
+      return both.width * least <= clientWidth - 2 * margin && both.height * least <= clientHeight - top - margin ? both : sofar;
+    }, leaf);
     // Centre it, but show no more empty space around the chart than necessary.
     const within = (place: number, size: number, length: number, start = margin): number =>
       length * least <= size - start
@@ -139,8 +143,8 @@ export function ChartCanvas(props: CanvasProps) {
         : Math.min(start, Math.max(size - margin - length * least, place));
     show({
       scale: least,
-      x: within(clientWidth / 2 - (leaf.x + leaf.width / 2) * least, clientWidth, chart.width),
-      y: within(clientHeight / 2 - (leaf.y + leaf.height / 2) * least, clientHeight, chart.height, topOf()),
+      x: within(clientWidth / 2 - middleOf(path).x * least, clientWidth, chart.width),
+      y: within((clientHeight + top - margin) / 2 - middleOf(path).y * least, clientHeight, chart.height, top),
     });
   };
   const moveTo = (event: MouseEvent<SVGSVGElement>): void => {
@@ -310,7 +314,7 @@ export function ChartCanvas(props: CanvasProps) {
               active={active}
               taken={taken}
               possible={possible}
-              marks={marks}
+              trail={trail}
               chosen={chosen}
               hovered={hovered}
               found={found.join('\n')}
@@ -340,9 +344,9 @@ export function ChartCanvas(props: CanvasProps) {
       </div>
       {/* oxlint-disable-next-line jsx-a11y/no-noninteractive-tabindex -- a scrolling list must be reachable by keyboard */}
       <ol className="trail" aria-label="Recent states, oldest first" tabIndex={0}>
-        {trail.map(({ id, key }, index) => (
+        {trail.map(({ id, title }, index) => (
           <li key={id} className={active.has(id) ? 'current' : undefined}>
-            <b>{index + 1}</b> {key}
+            <b>{index + 1}</b> {title}
           </li>
         ))}
       </ol>
@@ -354,6 +358,13 @@ function middleOf({ x, y, width, height }: Box): { readonly x: number; readonly 
   return { x: x + width / 2, y: y + height / 2 };
 }
 
+function enclosing(boxes: readonly Box[], padding = 0): Box {
+  const x = Math.min(...boxes.map((box) => box.x)) - padding;
+  const y = Math.min(...boxes.map((box) => box.y)) - padding;
+  const [right, bottom] = [Math.max(...boxes.map((box) => box.x + box.width)), Math.max(...boxes.map((box) => box.y + box.height))];
+  return { x, y, width: right + padding - x, height: bottom + padding - y };
+}
+
 function zoomToActive(
   chart: Chart,
   active: ReadonlySet<string>,
@@ -361,16 +372,5 @@ function zoomToActive(
 ): void {
   const parents = new Set(chart.states.filter(({ id }) => active.has(id)).map(({ parentId }) => parentId));
   const leaves = chart.states.filter(({ id }) => active.has(id) && !parents.has(id));
-  if (leaves.length === 0) return;
-  const x = Math.min(...leaves.map((leaf) => leaf.x)) - 80;
-  const y = Math.min(...leaves.map((leaf) => leaf.y)) - 80;
-  fit(
-    {
-      x,
-      y,
-      width: Math.max(...leaves.map((leaf) => leaf.x + leaf.width)) - x + 80,
-      height: Math.max(...leaves.map((leaf) => leaf.y + leaf.height)) - y + 80,
-    },
-    1.3,
-  );
+  if (leaves.length > 0) fit(enclosing(leaves, 80), 1.3);
 }

@@ -11,8 +11,8 @@ interface DrawingProps {
   readonly taken: string;
   /** The keys of the transitions that the machine could take now. */
   readonly possible: ReadonlySet<string>;
-  /** The places that each box has in the trail. */
-  readonly marks: ReadonlyMap<string, readonly number[]>;
+  /** The boxes that were recently passed, oldest first. */
+  readonly trail: Chart['states'];
   readonly chosen: string | null;
   readonly hovered: string | null;
   readonly found: string;
@@ -23,7 +23,7 @@ interface DrawingProps {
 
 /** The props are strings or stable references, so that `memo` skips a render when nothing has changed. */
 export const Drawing = memo(function Drawing(props: DrawingProps) {
-  const { chart, active, taken, possible, marks, chosen, hovered, found, onChoose, onHover, onFold } = props;
+  const { chart, active, taken, possible, trail, chosen, hovered, found, onChoose, onHover, onFold } = props;
   const lastTaken = new Set(taken.split('\n'));
   const marked = new Set(found.split('\n'));
   const parents = new Set(chart.states.map(({ parentId }) => parentId));
@@ -56,7 +56,7 @@ export const Drawing = memo(function Drawing(props: DrawingProps) {
           'sc-state',
           isOuter ? type : 'leaf',
           ...(isActive ? ['active'] : []),
-          ...(!isActive && marks.has(id) ? ['passed'] : []),
+          ...(!isActive && trail.some((box) => box.id === id) ? ['passed'] : []),
           ...(isActive && !activeParents.has(id) ? ['innermost'] : []),
           ...(parentId !== null && types.get(parentId) === 'parallel' ? ['region'] : []),
           ...(type === 'final' ? ['final'] : []),
@@ -95,7 +95,7 @@ export const Drawing = memo(function Drawing(props: DrawingProps) {
               fontSize={fonts.title}
               x={x + titleAt.x}
               y={y + titleAt.y}
-              textLength={textWidth(title, fonts.title, true)}
+              textLength={Math.min(textWidth(title, fonts.title, true), width - titleAt.x - 6)}
               lengthAdjust="spacingAndGlyphs"
             >
               {title}
@@ -134,19 +134,16 @@ export const Drawing = memo(function Drawing(props: DrawingProps) {
           isTaken={isTaken(edge)}
         />
       ))}
-      {chart.states.map(({ id, x, y, width }) => {
-        const [first, ...later] = marks.get(id) ?? [];
-        const text = later.length > 1 ? `${first}…${later.at(-1)}` : [first, ...later].join();
+      {trail.map(({ id, x, y, width }, index) => {
+        const text = String(index + 1);
         const size = 10 + 7 * text.length;
         return (
-          first !== undefined && (
-            <g key={id} className="sc-mark" aria-hidden="true">
-              <rect x={x + width - size + 3} y={y - 9} width={size} height={16} rx={8} />
-              <text x={x + width - size / 2 + 3} y={y + 3}>
-                {text}
-              </text>
-            </g>
-          )
+          <g key={id} className="sc-mark" aria-hidden="true">
+            <rect x={x + width - size + 3} y={y - 9} width={size} height={16} rx={8} />
+            <text x={x + width - size / 2 + 3} y={y + 3}>
+              {text}
+            </text>
+          </g>
         );
       })}
     </>
@@ -154,7 +151,7 @@ export const Drawing = memo(function Drawing(props: DrawingProps) {
 });
 
 const Edge = memo(function Edge({
-  edge: { points, kind, label, labelBox },
+  edge: { points, kind, label, labelBox, firedLines },
   isPossible,
   isPointedAt,
   isTaken,
@@ -167,15 +164,16 @@ const Edge = memo(function Edge({
   const end = points.at(-1);
   const before = points.at(-2);
   if (end === undefined || before === undefined) return null;
+  const status = isTaken ? ' taken' : isPossible ? ' possible' : '';
   const angle = (Math.atan2(end.y - before.y, end.x - before.x) * 180) / Math.PI;
   return (
-    <g className={`sc-edge ${kind}${isTaken ? ' taken' : isPossible ? ' possible' : ''}${isPointedAt ? ' pointed' : ''}`}>
+    <g className={`sc-edge ${kind}${status}${firedLines ? ' passed' : ''}${isPointedAt ? ' pointed' : ''}`}>
       <path d={roundedPath(points)} />
       <path className="sc-tip" d="M0 0-9-4.2v8.4z" transform={`translate(${end.x} ${end.y}) rotate(${angle})`} />
       {labelBox !== null && (
         <>
           <rect className="sc-label" x={labelBox.x} y={labelBox.y} width={labelBox.width} height={labelBox.height} rx={3} />
-          <Label lines={label} box={labelBox} />
+          <Label lines={label} box={labelBox} fired={firedLines ?? (isTaken ? [...label.keys()] : [])} />
         </>
       )}
     </g>
@@ -185,14 +183,16 @@ const Edge = memo(function Edge({
 interface LabelProps {
   readonly lines: readonly string[];
   readonly box: Box;
+  readonly fired: readonly number[];
 }
 
-function Label({ lines, box }: LabelProps) {
+function Label({ lines, box, fired }: LabelProps) {
   return lines.map((line, index) => {
     const { x, y } = labelBaselineOf(index);
     return (
       <text
         key={`${line}${index}`}
+        className={fired.includes(index) ? 'fired' : undefined}
         fontFamily={fonts.family}
         fontSize={fonts.label}
         x={box.x + x}

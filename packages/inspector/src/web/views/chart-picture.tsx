@@ -5,6 +5,7 @@ import type { Chart } from '../../chart/layout.ts';
 import { mainPartsOf } from '../../chart/main-path.ts';
 import { openingOf, revealing, statesMatching, type Opening } from '../../chart/opening.ts';
 import { outlineChart } from '../../chart/outline.ts';
+import { passedIn, withFired } from '../../chart/passed.ts';
 import { textWidth } from '../../chart/text-width.ts';
 import { keyOf, pathTo, statesIn } from '../../chart/tree.ts';
 import type { ActorState, MachineDefinition } from '../../feed-format.ts';
@@ -110,12 +111,10 @@ export function ChartPicture({ definition, actor, moment, chosen }: Props) {
   const fallback = useMemo(() => (outline === undefined ? null : outlineChart(definition, outline, active)), [definition, outline, active]);
   const automatic = useMemo(() => laidOut && withActiveNames(laidOut.chart, definition, active), [laidOut, definition, active]);
   const chart = outlined ?? automatic ?? fallback;
-  const marks = useMemo(
-    () => (chart === null ? new Map<string, number[]>() : marksOf(chart, definition, trail)),
-    [chart, definition, trail],
-  );
+  const passed = useMemo(() => (chart === null ? [] : passedIn(chart, definition, trail.states)), [chart, definition, trail]);
+  const marked = useMemo(() => chart && withFired(chart, definition, trail.transitions), [chart, definition, trail]);
   if (layoutError !== null) return <Empty title="Cannot draw the statechart">{layoutError}</Empty>;
-  if (chart === null) return <Empty title="Drawing …">The layout engine loads on first use.</Empty>;
+  if (marked === null) return <Empty title="Drawing …">The layout engine loads on first use.</Empty>;
   const drawn = chart === automatic ? (laidOut?.opening ?? null) : null;
   const isOverview = drawn?.isOverview ?? true;
   const showAll = (asOverview: boolean): void => choose({ isWhole: true, opening: { collapsed: new Set(), isOverview: asOverview } });
@@ -128,14 +127,13 @@ export function ChartPicture({ definition, actor, moment, chosen }: Props) {
   };
   return (
     <ChartCanvas
-      chart={chart}
+      chart={marked}
       viewKey={[definition.id, drawn === null, isOverview, isWhole].join(' ')}
       name={displayHooks.sayActor(moment.store, moment.store.tracks.get(actor.sessionId)?.name ?? actor.name, moment.position)}
       active={active}
       taken={namesOf(moment.store.lastMoved(actor.sessionId, moment.position))}
       possible={possible}
-      trail={trail.states}
-      marks={marks}
+      trail={passed}
       isOverview={isOverview}
       isWhole={isWhole}
       chosen={chosen}
@@ -157,17 +155,6 @@ function useTrail(definition: MachineDefinition, { sessionId }: ActorState, { st
   const period = Math.floor(atMs / trailRefreshMs);
   // eslint-disable-next-line react/exhaustive-deps -- `stay` and `period` stand for the position and the time
   return useMemo(() => trailOf(store, sessionId, definition, position, atMs), [store, sessionId, definition, stay, period]);
-}
-
-/** The places in the trail, counted from 1, by the id of the box that shows the state: its own, or that of a folded ancestor. */
-function marksOf({ states }: Chart, { root }: MachineDefinition, trail: Trail): ReadonlyMap<string, number[]> {
-  const frames = new Set(states.map(({ parentId }) => parentId));
-  const marks = new Map<string, number[]>();
-  for (const [index, { id }] of trail.states.entries()) {
-    const box = pathTo(root, id).findLast((state) => states.some((drawn) => drawn.id === state.id))?.id;
-    if (box !== undefined && !frames.has(box)) marks.set(box, [...(marks.get(box) ?? []), index + 1]);
-  }
-  return marks;
 }
 
 /** Writes the name of the active descendant into each folded state, which keeps the layout still while the machine runs. */
