@@ -30,10 +30,11 @@ export function frameText(frame: Frame, of: number, maxLines = Number.POSITIVE_I
   ].join('\n');
 }
 
-/** The step and the nodes' messages, without the table. */
+/** The step, the nodes' messages and any violated invariant, without the table. */
 export function briefText(frame: Frame, of: number): string {
   const sentences = frame.moves.flatMap((move) => move.sentences.map((sentence) => `       ${sentence}\n`));
-  return `${`${frame.number}/${of}`.padStart(5)}  ${frame.title}\n${sentences.join('')}`;
+  const broken = frame.broken.map((sentence) => `       Invariant violated: ${sentence}\n`);
+  return `${`${frame.number}/${of}`.padStart(5)}  ${frame.title}\n${sentences.join('')}${broken.join('')}`;
 }
 
 export const headText = ({ name, about }: Pick<Scenario, 'name' | 'about'>): string => `${name}: ${about}\n\n`;

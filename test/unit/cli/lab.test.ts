@@ -26,3 +26,10 @@ test('a 24-row terminal fits the last step of every scenario, including its titl
     assert.ok(lines.some((line) => line.endsWith(frameAt(player).title)));
   }
 });
+
+test('a brief counterexample names the violated invariant', async () => {
+  let text = '';
+  const output = { ...silent, out: (part: string) => void (text += part) };
+  await lab({ name: 'regent', port: '0', mutant: 'two-votes', auto: true, brief: true }, output, ['raft']);
+  assert.match(text, /Invariant violated: .+\n$/);
+});
