@@ -1,5 +1,6 @@
 import { createDemo } from '#inspector/demo.ts';
 import { faultGroups } from '../sim/faults.ts';
+import type { SimWorld } from '../sim/world.ts';
 import { LiveWorld } from './live-world.ts';
 import { serveSimulation } from '../inspector/serve-simulation.ts';
 
@@ -30,6 +31,13 @@ export interface DemoOptions {
   readonly port: number;
 }
 
+function refusalIn(world: SimWorld): string {
+  if (world.leader === null) return 'Not now: etcd has no leader. Let the clock run until it has one.';
+  if (world.containers.living.every(({ taskId }) => world.canLose(taskId)))
+    return 'Not now: the fault has no target that it can hit safely.';
+  return 'Not now: etcd would lose its quorum, or the fault has no target. Wait until the cluster is healthy.';
+}
+
 /** Starts the simulation, and its inspector on the loopback address. */
 export async function startDemo({ speed, size, seed, port }: DemoOptions): Promise<RunningDemo> {
   const world = new LiveWorld({ name: 'demo', seed, size, speed });
@@ -53,7 +61,7 @@ export async function startDemo({ speed, size, seed, port }: DemoOptions): Promi
       },
       strike: (fault) => world.strike(fault),
       asTest: () => world.asTest(),
-      refusal: 'Not now: etcd would lose its quorum, or the fault has no target. Wait until the cluster is healthy.',
+      refusal: () => refusalIn(world.simulation),
     },
     world.clock,
   );

@@ -10,7 +10,7 @@ import type { DemoFault } from '#inspector/feed-format.ts';
 import { createRedactor } from '#inspector/plain.ts';
 import { createXStateSource } from '#inspector/xstate-source.ts';
 import { networkMachine, type NetworkContext } from '../labs/engine/network.machine.ts';
-import { beginPlay, choices, choose, frameAt, next, type Player } from '../labs/engine/player.ts';
+import { beginPlay, choices, choose, frameAt, lengthOf, next, type Player } from '../labs/engine/player.ts';
 import type { Frame, Scenario } from '../labs/engine/scenario.ts';
 import { messageRow, moveRows } from './traffic.ts';
 import { serveSimulation } from '../inspector/serve-simulation.ts';
@@ -41,7 +41,7 @@ export async function startLab(scenario: Scenario, port: number): Promise<LiveLa
       speed: () => 1,
       setSpeed: () => undefined,
       strike: (button) => stage.press(button),
-      refusal: 'That is not possible now.',
+      refusal: () => 'That is not possible now.',
     },
     clock,
   );
@@ -82,7 +82,13 @@ class Stage {
     const { scenario, at, isFree } = this.#player;
     const beat = isFree ? undefined : scenario.beats[at];
     return [
-      ...(beat === undefined ? [] : [{ name: 'next', label: 'Next step', help: beat.title, isFirst: true }]),
+      {
+        name: 'next',
+        label: 'Next step',
+        help: beat?.title ?? 'The scenario has no next step',
+        isFirst: true,
+        isDisabled: beat === undefined,
+      },
       { name: 'again', label: 'Restart', help: scenario.about, isFirst: true },
       ...choices(this.#player).map(({ move, label }) => ({ name: JSON.stringify(move), label, help: 'Make this move' })),
     ];
@@ -127,9 +133,9 @@ class Stage {
     return (this.#network.getSnapshot() as { readonly context: NetworkContext }).context.flying;
   }
 
-  #show({ title, nodes, broken }: Frame): void {
+  #show({ number, title, nodes, broken }: Frame): void {
     const inFlight = this.#flying().map(({ message }) => messageRow(this.#scenario.lab, message, 'inFlight'));
-    this.#facts = { step: title, nodes, traffic: [...this.#moves, ...inFlight], broken };
+    this.#facts = { step: `${number}/${lengthOf(this.#player)} ${title}`, nodes, traffic: [...this.#moves, ...inFlight], broken };
     this.#teller.heard(null);
   }
 

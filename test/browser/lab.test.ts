@@ -26,7 +26,10 @@ test('the page steps through an election, and shows a manually crashed leader an
     await visitor.ready();
     const { page } = visitor;
     const next = page.getByRole('button', { name: 'Next step' });
+    const restart = page.getByRole('button', { name: 'Restart', exact: true });
+    const left = (await restart.boundingBox())?.x;
     for (let step = 2; step <= 4; step += 1) await next.click();
+    await page.locator('.lab-step', { hasText: /^4\/\d+ / }).waitFor();
     const leader = page.getByRole('article', { name: 'Node C' });
     await leader.getByText('leader', { exact: true }).waitFor();
     assert.match(await leader.innerText(), /term\s+1\s+voted for\s+C\s+votes received\s+a majority/);
@@ -48,7 +51,8 @@ test('the page steps through an election, and shows a manually crashed leader an
       .first()
       .waitFor();
     // A manual move leaves the scenario, so its next step is no longer offered.
-    assert.equal(await next.count(), 0);
+    assert.equal(await next.isDisabled(), true);
+    assert.equal((await restart.boundingBox())?.x, left);
     await page.getByRole('button', { name: 'electionTimeout of A expires' }).click();
     await page
       .getByText(/A stands for election in term 2 and votes for itself/)
@@ -60,8 +64,8 @@ test('the page steps through an election, and shows a manually crashed leader an
     await leader.getByText('crashed').waitFor();
     await page.getByRole('tab', { name: 'Sequence' }).click();
     await page.getByText('appendEntries').first().waitFor();
-    await page.getByRole('button', { name: 'Restart', exact: true }).click();
-    await next.waitFor();
+    await restart.click();
+    await next.click({ trial: true });
     visitor.assertClean();
   } finally {
     await lab.close();

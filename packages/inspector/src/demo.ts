@@ -14,7 +14,7 @@ export interface DemoWorld {
   /** Injects a fault and returns a description of what happened; `null` if that is not possible now. */
   readonly strike: (fault: string) => string | null;
   /** The message for the viewer when `strike` returns `null`. */
-  readonly refusal: string;
+  readonly refusal: () => string;
   /** Writes the run so far as a test. Without it, the page has no "Copy as test". */
   readonly asTest?: () => DemoTest;
 }
@@ -42,7 +42,7 @@ export function createDemo(world: DemoWorld, clock: Pick<Clock, 'now'>): Demo {
       announcedFaults = JSON.stringify(faults);
       broadcast({ type: 'demo.faults', faults });
     }
-    return outcome === null ? { type: 'demo.refused', id, why: world.refusal } : { type: 'demo.done', id, sentence: outcome };
+    return outcome === null ? { type: 'demo.refused', id, why: world.refusal() } : { type: 'demo.done', id, sentence: outcome };
   };
   const setSpeed = (id: string, speed: number): DemoMessage => {
     if (!world.speeds.includes(speed)) return { type: 'demo.refused', id, why: `The speed must be one of: ${world.speeds.join(', ')}.` };

@@ -102,6 +102,21 @@ test("the demo's WebSocket lists the faults, kills the leader on request and rep
   }
 });
 
+test('a kill during an election is refused because etcd has no leader, and not for its quorum', async ({ signal }) => {
+  const demo = await startDemo({ speed: 0, size: 7, seed: 5, port: 0 });
+  await demo.world.pass(15_000);
+  const viewer = new Viewer(demo.url, signal);
+  try {
+    await viewer.waitForHello();
+    for (const id of ['one', 'two']) viewer.send({ type: 'demo.strike', id, fault: 'kill-leader' });
+    const { why } = await viewer.find((messages) => messages.find((message) => message.type === 'demo.refused'));
+    assert.match(why, /etcd has no leader/);
+  } finally {
+    viewer.close();
+    await demo.close();
+  }
+});
+
 test('a viewer sees which daemon is active, and when none is', async ({ signal }) => {
   const demo = await startDemo({ speed: 10, size: 3, seed: 5, port: 0 });
   const viewer = new Viewer(demo.url, signal);

@@ -74,6 +74,8 @@ export interface DemoFault {
   readonly help: string;
   /** Whether the button is always visible. The others appear when the list is expanded. */
   readonly isFirst?: boolean;
+  /** Whether the button only keeps its place, so that no other one slides under the pointer. */
+  readonly isDisabled?: boolean;
   /** Its heading in the expanded list, where the button of a grouped fault shows `help`. */
   readonly group?: string;
 }

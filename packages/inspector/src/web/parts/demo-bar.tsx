@@ -35,7 +35,12 @@ const menuId = 'fault-menu';
 function Menu({ groups }: { readonly groups: ReadonlyMap<string | undefined, readonly DemoFault[]> }) {
   return (
     <div id={menuId} popover="auto" className="fault-menu">
-      <p>Choose what happens</p>
+      <p>
+        Choose what happens
+        <button type="button" className="button" popoverTarget={menuId} popoverTargetAction="hide">
+          Close
+        </button>
+      </p>
       <div>
         {[...groups].map(([group, faults]) => (
           <div key={group} role="group" aria-label={group}>
@@ -72,8 +77,8 @@ export const DemoBar = memo(function DemoBar({ demo }: { readonly demo: DemoFact
       {demo.hasTest === true && <CopyAsTest />}
       <Running />
       <div className="buttons faults" role="group" aria-label={title}>
-        {shown.map(({ name, label, help }) => (
-          <button key={name} type="button" className="button" title={help} onClick={() => strike(name)}>
+        {shown.map(({ name, label, help, isDisabled }) => (
+          <button key={name} type="button" className="button" disabled={isDisabled} title={help} onClick={() => strike(name)}>
             {label ?? sayFault(name)}
           </button>
         ))}
