@@ -37,7 +37,7 @@ test('the button kills the leader, the page shows the new one, and pausing stops
     const [toast, view] = [await boxOf('.toast'), await boxOf('.view')];
     assert.ok(toast.y > view.y + view.height / 2 && toast.y + toast.height <= view.y + view.height, 'the toast covers no toolbar');
     await page.getByRole('button', { name: /^All \d+ faults$/ }).click();
-    assert.equal(await page.locator('.fault-menu').getByRole('button').count(), faults.length);
+    assert.equal(await page.locator('.fault-menu').getByRole('group').getByRole('button').count(), faults.length);
     assert.ok((await boxOf('.shell > :has(> .time)')).height < 0.18 * 900, 'the controls stay low with all faults open');
     await page.getByRole('group', { name: 'Mesos' }).getByRole('button', { name: 'Mesos rescinds all offers' }).click();
     await page.locator('.toast', { hasText: 'all offers are rescinded' }).waitFor();
@@ -94,7 +94,7 @@ test('the page shows no stale state without a daemon, without a connection, or w
   } finally {
     await demo.close();
   }
-  await page.getByText('The daemon is not responding').waitFor();
+  await page.getByText('The demo is not responding').waitFor();
   assert.equal(await healthy.count(), 0);
   // A new demo at the same address has another token.
   const other = await startDemo({ speed: 1, size: 3, seed: 22, port });

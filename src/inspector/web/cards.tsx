@@ -6,6 +6,7 @@ import { Book, Crown, Hourglass, Mark } from '#inspector/web/parts/icons.tsx';
 import { session } from '#inspector/web/session.ts';
 import type { ClusterFacts, ContainerFacts } from '../facts.ts';
 import { hasDaemon } from '../health.ts';
+import { ChartButton } from './chart-button.tsx';
 import { labelled, sayKernels, standingOf } from './containers.ts';
 import { Explained } from './explained.tsx';
 import { currentStage, stageIn, stages, type ContainerPassage } from './life-cycle.ts';
@@ -111,7 +112,11 @@ export function LostCard({ loss, container, passages, facts, moment }: CardProps
     <article className="container bad lost" title={`Task ${loss.taskId}`}>
       <header>
         <Mark tone="bad" size={14} />
-        <h3>{hostnameOf(loss.taskId, facts)}</h3>
+        <h3>
+          <ChartButton passages={own} moment={moment}>
+            {hostnameOf(loss.taskId, facts)}
+          </ChartButton>
+        </h3>
       </header>
       <p className="standing">
         <strong className="bad">{loss.cause === 'failure' ? 'Lost' : 'Stopped'}</strong> {sayAgo(moment.atMs - loss.atMs)}

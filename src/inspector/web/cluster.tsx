@@ -64,17 +64,19 @@ function comparable(facts: ClusterFacts | null): Json | undefined {
 
 /** Replaces the headline while the page is disconnected, to warn that the state below may be stale. */
 function DisconnectedHeadline({ isRefused, atMs }: { readonly isRefused: boolean; readonly atMs: number }) {
+  const isDemo = session.hello?.demo !== undefined;
   return (
     <header className="headline">
       <div className="headline-words">
         <p className="headline-title">
-          <Mark tone="bad" size={18} /> {isRefused ? 'Access to this page has expired' : 'The daemon is not responding'}
+          <Mark tone="bad" size={18} />{' '}
+          {isRefused ? 'Access to this page has expired' : `The ${isDemo ? 'demo' : 'daemon'} is not responding`}
         </p>
         <p className="headline-why">
           Showing the state at {sayTime(atMs).slice(0, 8)}.{' '}
           {isRefused
             ? `Get a new URL from “${session.hello?.command}”, or from the program that serves this page.`
-            : 'The containers keep running. Reconnecting.'}
+            : `${isDemo ? '' : 'The containers keep running. '}Reconnecting.`}
         </p>
       </div>
     </header>
@@ -129,6 +131,8 @@ function Figure({ term, note, children }: { readonly term: string; readonly note
 
 /** With more agents than this, the layout is compact so that all of them fit on the screen. */
 const maxSpaciousAgents = 6;
+/** With more containers than this, a low window leaves out their life cycles. */
+const maxTallCards = 3;
 
 function Agents({ facts, moment }: Shown) {
   const slots = byHostname(facts).map((container) => {
@@ -144,7 +148,11 @@ function Agents({ facts, moment }: Shown) {
   );
   return (
     <>
-      <section className={agents.length > maxSpaciousAgents ? 'agents many' : 'agents'} aria-label="Agents and their containers">
+      <section
+        className={agents.length > maxSpaciousAgents ? 'agents many' : 'agents'}
+        data-crowded={slots.length > maxTallCards}
+        aria-label="Agents and their containers"
+      >
         {agents.map(([agentId, { hostname, distrusted, isUnreachable = false }]) => {
           const here = slots.filter(({ container }) => container.agentId === agentId);
           return (

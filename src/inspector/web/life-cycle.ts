@@ -61,6 +61,8 @@ export interface Passage<Name extends string = string> {
 export interface ContainerPassage extends Passage<Stage>, Pick<ContainerContext, 'taskId' | 'agentId' | 'why' | 'cause'> {
   /** The released path of the state with which it began. */
   readonly path: string;
+  /** The actor of the container's slot. */
+  readonly actor: string;
   /** For `Replacing`: the position at which the replacement had joined etcd. */
   replacedAt?: number;
 }
@@ -71,7 +73,7 @@ function* visitsOf(store: Store, name: string, until: number) {
     if (releasedActor(track.name) !== name) continue;
     for (const { value, atMs, position, isTransient } of [...store.visits(track.id, until)].reverse()) {
       const context: unknown = store.stateAt(track.id, position)?.snapshot.context;
-      yield { path: leafPaths(value)[0] ?? '', atMs, position: isTransient ? position - 1 : position, context };
+      yield { path: leafPaths(value)[0] ?? '', atMs, position: isTransient ? position - 1 : position, context, actor: track.id };
     }
   }
 }
@@ -89,7 +91,7 @@ export function passagesOf(store: Store, slot: number, until: number): readonly 
   let rejoining: string | null = null;
   for (const visit of visitsOf(store, `container-${slot}`, until)) {
     const { taskId = '', agentId = null, why = '', cause = 'failure', etcdStarted } = (visit.context ?? {}) as Partial<ContainerContext>;
-    const { atMs, position } = visit;
+    const { atMs, position, actor } = visit;
     const path = releasedPath('container', visit.path);
     const stage = stageOf(path);
     const last = passages.at(-1);
@@ -103,7 +105,7 @@ export function passagesOf(store: Store, slot: number, until: number): readonly 
     if (last?.stage === stage && last.taskId === taskId) continue;
     if (stage === 'Follower')
       for (const each of passages) if (each.stage === 'Replacing' && each.endMs === null) [each.replacedAt, each.endMs] = [position, atMs];
-    append(passages, { stage, path, position, atMs, endMs: null, taskId, agentId, why, cause });
+    append(passages, { stage, path, actor, position, atMs, endMs: null, taskId, agentId, why, cause });
   }
   return passages;
 }

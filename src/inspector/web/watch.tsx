@@ -1,5 +1,5 @@
 /** Plays an incident step by step at reading speed. A step is a moment of the replay, so the timeline and the other views follow it. */
-import { useEffect, useMemo, useState } from 'react';
+import { useEffect, useMemo, useState, type ReactNode } from 'react';
 import type { Moment } from '#inspector/web/model/moment.ts';
 import type { Place } from '#inspector/web/model/place.ts';
 import { sayDuration, sayTime } from '#inspector/web/model/say.ts';
@@ -7,6 +7,7 @@ import { Back, Forth } from '#inspector/web/parts/icons.tsx';
 import { Empty } from '#inspector/web/parts/virtual.tsx';
 import { session } from '#inspector/web/session.ts';
 import { viewKeys } from '#inspector/web/view-keys.ts';
+import { ChartButton } from './chart-button.tsx';
 import { clusterAt } from './cluster-at.ts';
 import { incidentsOf, type Incident } from './incidents.ts';
 import { currentStage, failoverStages, stages, type Passage } from './life-cycle.ts';
@@ -178,7 +179,8 @@ function sayTiming(steps: readonly WalkStep[], index: number, { startMs, endMs }
 }
 
 /** The life cycle of each container that takes part, and the stages of the failover, at the selected moment. */
-function Rows({ incident, walkthrough: { participants, failover, steps }, moment: { store, position, atMs } }: PlayerProps) {
+function Rows({ incident, walkthrough: { participants, failover, steps }, moment }: PlayerProps) {
+  const { store, position, atMs } = moment;
   const hostnames = clusterAt(store, position)?.displayNames ?? {};
   const sinceMs = store.entries.at(steps[0]?.position ?? -1)?.atMs ?? incident.startMs;
   const hasFailed =
@@ -195,10 +197,18 @@ function Rows({ incident, walkthrough: { participants, failover, steps }, moment
     hasFailed && position > (steps[0]?.position ?? position) && currentStage(failover, position)?.startsWith('Serving') === true;
   // The stages of an earlier failover do not count as passed in the next.
   const round = failover.findLastIndex((each, k) => each.stage === 'Serving again' && (failover[k + 1]?.position ?? Infinity) <= position);
-  const row = (key: string, role: string, name: string, all: readonly string[], passages: readonly Passage[], note?: string) => (
+  const row = (
+    key: string,
+    role: string,
+    name: string,
+    all: readonly string[],
+    passages: readonly Passage[],
+    note?: string,
+    title: ReactNode = role,
+  ) => (
     <section key={key} className="watch-row" aria-label={`${role}: ${name}`}>
       <h3>
-        {role} <span>{name}</span> {note !== undefined && <em>{note}</em>}
+        {title} <span>{name}</span> {note !== undefined && <em>{note}</em>}
       </h3>
       <Strip
         stages={all}
@@ -216,7 +226,12 @@ function Rows({ incident, walkthrough: { participants, failover, steps }, moment
         const renamed =
           hostname === undefined || name.startsWith(`${hostname} `) ? undefined : `${isGone ? 'last' : 'now'} named ${hostname}`;
         const note = passages.some(({ replacedAt = Infinity }) => replacedAt <= position) ? 'replaced' : renamed;
-        return row(taskId, role, name.replace(/^a new container \((.*)\)$/, 'on $1'), stages, passages, note);
+        const title = (
+          <ChartButton passages={passages} moment={moment}>
+            {role}
+          </ChartButton>
+        );
+        return row(taskId, role, name.replace(/^a new container \((.*)\)$/, 'on $1'), stages, passages, note, title);
       })}
       {row(
         'failover',
