@@ -8,6 +8,7 @@ import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import type { Browser } from 'playwright-core';
 import { slow } from '../support/tags.ts';
+import { openDemo } from './open-demo.ts';
 import { SimInspector } from './sim-inspector.ts';
 import { handleOf, openBrowser, Visitor } from './visitor.ts';
 
@@ -55,6 +56,31 @@ async function exported(visitor: Visitor, what: RegExp): Promise<string> {
   await download.saveAs(file);
   return file;
 }
+
+test('an export of a selected incident has that incident, and no other', async () => {
+  await using demo = await openDemo(browser);
+  for (const fault of ['kill-leader', 'kill-follower']) {
+    demo.world.strike(fault);
+    await demo.pass(10_000);
+  }
+  await demo.visitor.show('Incidents');
+  const row = demo.page.locator('.cause', { hasText: 'the leader' });
+  const cause = await row.innerText();
+  await row.click();
+  await demo.page.keyboard.press('e');
+  const [download] = await Promise.all([demo.page.waitForEvent('download'), demo.page.getByRole('link', { name: 'Download' }).click()]);
+  const file = join(folder, download.suggestedFilename());
+  await download.saveAs(file);
+  const opened = await inspectFile(file);
+  try {
+    await using reader = await Visitor.open(browser, opened.url);
+    await reader.ready();
+    await reader.show('Incidents');
+    assert.equal(await reader.text('.incidents .cause'), cause);
+  } finally {
+    await opened.end();
+  }
+});
 
 test('an export of the full history has the same event log, and its moments can be visited', async () => {
   await using inspector = await SimInspector.open({ seed: 31 });

@@ -4,7 +4,9 @@ import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import axe from 'axe-core';
 import type { Browser, Page } from 'playwright-core';
+import { ringSize } from '#inspector/feed-format.ts';
 import { savePicture } from '../support/pictures.ts';
+import { slow } from '../support/tags.ts';
 import { openDemo } from './open-demo.ts';
 import { openBrowser } from './visitor.ts';
 import { stepThroughFailover } from './watch-failover.ts';
@@ -128,6 +130,56 @@ test('the playback starts by itself, follows an ongoing failover, pauses at an a
   await page.locator('.watch-sentence', { hasText: sentence }).waitFor();
   await page.keyboard.press('Escape');
   await page.getByText('Healthy', { exact: true }).waitFor();
+  visitor.assertClean();
+});
+
+test('the row and the playback of a double failover name both kills, and only one container as the leader', async () => {
+  await using demo = await openDemo(browser, { viewport: { width: 1280, height: 720 } }, 5);
+  const { page, visitor } = demo;
+  const agents: string[] = [];
+  for (const forMs of [1_000, 15_000]) {
+    agents.push(demo.agentOfLeader());
+    demo.world.strike('kill-leader');
+    await demo.pass(forMs);
+  }
+  const kills = agents.map((agent) => `SIGKILL to the leader demo-0 (${agent})`);
+  await visitor.show('Incidents');
+  assert.equal((await visitor.text('.incidents .cause')).trim(), kills.join('; '));
+  assert.deepEqual(
+    (await page.locator('.outages li').allInnerTexts()).map((each) => each.replace(/^Down for \d+ ms: /, '')),
+    kills,
+  );
+  await page.getByRole('button', { name: 'Watch this failover' }).click();
+  await page.locator('.watch-steps button', { hasText: 'healthy again' }).click();
+  assert.equal(await page.locator('.watch-steps button', { hasText: 'The route opens' }).count(), 2);
+  await page
+    .getByRole('region', { name: /^New leader/ })
+    .getByText('now named demo-0')
+    .waitFor();
+  assert.equal(await page.getByText('now named demo-0').count(), 1);
+  assert.equal(await page.getByRole('region', { name: /^Interim leader/ }).count(), 1);
+  visitor.assertClean();
+});
+
+test('rows stay as they are after the page has dropped their events, and say so', slow, async () => {
+  await using demo = await openDemo(browser);
+  const { page, visitor } = demo;
+  await visitor.show('Incidents');
+  const causes: string[] = [];
+  while (demo.world.feed.state.seq < 1.2 * ringSize) {
+    causes.unshift(`SIGKILL to the leader demo-0 (${demo.agentOfLeader()})`);
+    demo.world.strike('kill-leader');
+    await demo.world.pass(8_000);
+    await page.getByText(RegExp(`^${causes.length} incidents?$`)).waitFor();
+  }
+  const shown = async () => (await page.locator('.incidents .cause').allInnerTexts()).map((each) => each.trim());
+  await page.getByText('Its events were dropped').first().waitFor();
+  await page.getByText(/^The events begin at/).waitFor();
+  assert.deepEqual(await shown(), causes);
+  await page.getByRole('button', { name: 'Watch this failover' }).nth(1).click();
+  await page.locator('.watch-sentence').waitFor();
+  await visitor.show('Incidents');
+  assert.deepEqual(await shown(), causes);
   visitor.assertClean();
 });
 
