@@ -52,6 +52,8 @@ export const Drawing = memo(function Drawing(props: DrawingProps) {
           );
         const isActive = active.has(id);
         const isOuter = parents.has(id);
+        // The accessible name contains the visible text, so that speech input finds the state.
+        const visibleText = [title, ...lines.map(({ text }) => text)].join(' ');
         const classes = [
           'sc-state',
           isOuter ? type : 'leaf',
@@ -71,7 +73,7 @@ export const Drawing = memo(function Drawing(props: DrawingProps) {
             data-state={id}
             tabIndex={0}
             role="button"
-            aria-label={`State ${title}${isActive ? ', active' : ''}${isCollapsed ? ', folded' : ''}`}
+            aria-label={`State ${visibleText}${isActive ? ', active' : ''}${isCollapsed ? ', folded' : ''}`}
             aria-pressed={chosen === id}
             onPointerDown={() => {
               chosenBefore.current = chosen;
