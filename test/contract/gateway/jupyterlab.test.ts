@@ -179,6 +179,8 @@ function cases(): void {
     await kernelIsIdle();
     await runActiveCell();
     await shows(1, 'False 42');
+    // The cell's number comes after its output, and changes the notebook again.
+    await cell(1).getByText('[*]:').waitFor({ state: 'detached' });
     await page.keyboard.press('Control+s');
     await page.locator('.lm-TabBar-tab.jp-mod-dirty').waitFor({ state: 'detached' });
     assert.equal(await page.locator('.jp-Dialog').count(), 0, 'no dialog reports a changed file');
