@@ -32,12 +32,7 @@ export class RosterVersions {
 
 export function defineSendRosterActor(shell: NodeShell, versions: RosterVersions) {
   return effect<void, { node: ReachableNode; roster: Roster }>(async ({ node, roster }, signal) => {
-    if ((await shell.sendRoster(node, versions.stamp(roster), signal)) === 'accepted') return;
-    // The Jupyter of an older image cannot reattach to kernels and would start duplicates, so stop those in the other containers.
-    signal.throwIfAborted();
-    const others = roster.hosts.filter(({ taskId }) => taskId !== node.taskId);
-    const results = await Promise.allSettled(others.map(({ taskId, address }) => shell.endKernels({ taskId, address }, signal)));
-    for (const result of results) if (result.status === 'rejected') throw result.reason;
+    await shell.sendRoster(node, versions.stamp(roster), signal);
   });
 }
 

@@ -20,11 +20,7 @@ const failoverMs = 30_000;
 /** Bounds the retries, in case a request crashes every daemon that receives it. */
 const maxAttempts = 4;
 
-export interface ClientOptions {
-  /** Fills in what a daemon of an earlier release does not report. */
-  readonly completeStatus?: (status: ClusterStatus) => ClusterStatus;
-  /** Creates the error for a route that the daemon lacks. */
-  readonly unsupported?: () => RegentError;
+interface ClientOptions {
   readonly adviceIfDown?: string;
 }
 
@@ -88,7 +84,7 @@ export class ApiClient {
   async status(deadline: Deadline = {}): Promise<ClusterStatus> {
     const status = await this.call(getStatus, undefined, deadline);
     if (!Array.isArray(status?.decisions)) throw this.#explain(new Error('the response is not the status of a cluster'));
-    return this.#options.completeStatus?.(status) ?? status;
+    return status;
   }
 
   /**
@@ -144,7 +140,7 @@ export class ApiClient {
         if (response.statusCode === (route.kind === 'tunnel' ? 101 : 200)) return await read(response);
         const body = await text(response);
         const error = body.startsWith('{') ? decodeError(JSON.parse(body)) : null;
-        if (response.statusCode === 404 && route !== getStatus) throw (this.#options.unsupported ?? unsupportedByDaemon)();
+        if (response.statusCode === 404 && route !== getStatus) throw unsupportedByDaemon();
         throw error ?? new Error(`HTTP status ${response.statusCode}`);
       } catch (error) {
         connection?.destroy();

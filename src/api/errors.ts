@@ -41,7 +41,7 @@ export const hasCode = (error: unknown, code: `REGENT_${string}`): boolean => er
 
 export const unsupportedByDaemon = (): RegentError =>
   new RegentError('REGENT_OLDER_CONTAINERS', 'the cluster runs an earlier release, which does not support this command', {
-    next: 'Upgrade its daemon to this version.',
+    next: 'Upgrade it with `./regent upgrade`.',
   });
 
 export const unknownOutcome = (): RegentError =>

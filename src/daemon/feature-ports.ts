@@ -36,7 +36,7 @@ export function featurePorts(
     secrets,
     tokens,
     userSecrets,
-    shell: fence(shell, store, [...unfencedShellMethods, 'canReloadToken']),
+    shell: fence(shell, store, unfencedShellMethods),
     etcd: fence(etcd, store, unfencedEtcdMethods),
     openCalico: () => fence(createEtcdJsonClient(infraEtcd), store, ['get', 'getAll', 'list', 'watch']),
     ownHost: fence(ownHost, store, ['announce']),

@@ -18,14 +18,8 @@ export interface RevocationOptions {
 const attemptMs = 5_000;
 const retryMs = 250;
 
-/** @throws {RegentError} `REGENT_OLDER_CONTAINERS` before any change; `REGENT_ROTATION_PENDING` after the commit */
+/** @throws {RegentError} `REGENT_ROTATION_PENDING` after the commit */
 export async function revokeLogins({ tokens, shell, readNodes, timeoutMs = 30_000 }: RevocationOptions): Promise<void> {
-  const routed = (await readNodes()).find(({ isRouted }) => isRouted);
-  // An unresponsive container must not prevent the rotation.
-  if (routed !== undefined && !(await shell.canReloadToken(routed, routed.fingerprint, AbortSignal.timeout(attemptMs)).catch(() => true)))
-    throw new RegentError('REGENT_OLDER_CONTAINERS', 'cannot rotate the token: the node image is from an earlier release', {
-      next: 'Nothing was changed. Move the cluster to the current image, then repeat the command.',
-    });
   await tokens.rotate();
   await deliverToken({ shell, readNodes, timeoutMs });
 }

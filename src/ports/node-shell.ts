@@ -116,14 +116,12 @@ export interface NodeShell {
    * roster, its kernels stop with it.
    */
   startJupyter(node: Node, signal: AbortSignal, roster?: VersionedRoster): Promise<void>;
-  /** Updates the serving Jupyter's roster. An image of an earlier release does not support it. */
-  sendRoster(node: Node, roster: VersionedRoster, signal: AbortSignal): Promise<'accepted' | 'unsupported'>;
-  /** Lists the container's kernels, jobs and programs; none for an image of an earlier release. */
+  /** Updates the serving Jupyter's roster. */
+  sendRoster(node: Node, roster: VersionedRoster, signal: AbortSignal): Promise<void>;
+  /** Lists the container's kernels, jobs and programs. */
   listKernels(node: Node, signal: AbortSignal): Promise<readonly Work[]>;
   /** Interrupts the busy kernels, and has all kernels save their variables for their replacements. */
   saveKernels(node: Node, deadline: SaveDeadline, signal: AbortSignal): Promise<SavedKernels>;
-  /** Kills the container's kernels and terminals. */
-  endKernels(node: Node, signal: AbortSignal): Promise<void>;
   /** Loads Jupyter without making it serve, and runs a cell in a new kernel. Rejects with the cause if either fails. */
   checkJupyter(node: Node, signal: AbortSignal): Promise<void>;
   /** Stops Jupyter, but not the kernels that it started under a roster; resolves when its port refuses. */

@@ -465,7 +465,6 @@ export class SimContainers {
         run(node, signal, [1, 8], (container) => {
           if (container.jupyter === 'down') throw new RegentError('REGENT_NODE_FAILED', 'Jupyter is not running');
           if (container.jupyter === 'up') this.#takeRoster(container, roster);
-          return 'accepted' as const;
         }),
       listKernels: (node, signal) => run(node, signal, [20, 100], (container) => workOf(container, this.listsRuns)),
       saveKernels: (node, { mayWait = false }, signal) =>
@@ -476,7 +475,6 @@ export class SimContainers {
           const failed = container.kernels.flatMap(({ id, saveFault }) => (saveFault === undefined ? [] : { id, reason: saveFault }));
           return { saved: container.kernels.flatMap(({ id, saveFault }) => (saveFault === undefined ? id : [])), failed };
         }),
-      endKernels: (node, signal) => run(node, signal, [20, 100], (container) => void (container.kernels = [])),
       checkJupyter: (node, signal) =>
         run(node, signal, [500, 3_000], (container) => {
           if (this.#isJupyterBroken(container)) throw new RegentError('REGENT_NODE_FAILED', brokenJupyter);

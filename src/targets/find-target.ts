@@ -6,7 +6,6 @@ import type { Options } from '../config/options.ts';
 import { fileSource, sourcesOf } from '../config/sources.ts';
 import { requireActive } from '../domain/monitoring/standby.ts';
 import { readSettings, type SettingSource } from '../domain/settings.ts';
-import { completeStatus } from './local/access/earlier-release.ts';
 import { readDescription, clusterPaths } from './local/description.ts';
 import { needsLocalCluster, notForDeployment } from './operations/misplaced.ts';
 import { selectCluster, type Selection } from './selection.ts';
@@ -19,8 +18,7 @@ async function targetOf(selection: Selection, options: Options, prefersSocket = 
     case 'deployed':
       return (await import('./servers/target.ts')).serversTarget(selection, options, prefersSocket);
     default:
-      // The daemon at that address may be of any release.
-      return (await import('./external/target.ts')).externalTarget(selection, options['config'], { completeStatus });
+      return (await import('./external/target.ts')).externalTarget(selection, options['config']);
   }
 }
 

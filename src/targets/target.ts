@@ -80,10 +80,7 @@ export interface Cluster {
   readonly apiAddresses: () => Promise<readonly string[] | undefined>;
   /** Records a new size wherever the daemon's own record does not suffice. */
   readonly saveSize: (size: number) => void;
-  /**
-   * Checks that the daemon accepts operator commands.
-   * @throws {RegentError} `REGENT_OLDER_CONTAINERS` if the daemon predates operator commands, and would ignore them
-   */
+  /** Does nothing: every supported daemon accepts operator commands. */
   readonly requireOperatorApi: () => void;
   /** How the operator restarts the daemon with an option, such as `--allow-control`. It completes a sentence. */
   readonly restartAdvice: (option: string) => string;

@@ -66,8 +66,6 @@ export interface ModelOptions<M extends AnyStateMachine = AnyStateMachine> {
   readonly novelty?: (run: Run<M>) => readonly string[];
   /** More states end the search, which is reported. With `shape` they also fail the tests. Default: 10,000. */
   readonly maxStates?: number;
-  /** Alias of `maxStates`. */
-  readonly mostStates?: number;
   /** The longest path that the search follows, in moves. Default: 1,000. */
   readonly maxDepth?: number;
   /** How many relative timings of its timers a state is searched with. Further ones are merged. Default: 256, or 8 with `shape`. */
@@ -97,7 +95,7 @@ export interface Subject {
   readonly options: ModelOptions;
 }
 
-const limits = ['maxStates', 'mostStates', 'maxDepth', 'maxTimings'] as const;
+const limits = ['maxStates', 'maxDepth', 'maxTimings'] as const;
 const optionNames: readonly (keyof ModelOptions)[] = [
   ...limits,
   ...(['inputs', 'events', 'answers', 'failures', 'invariants', 'laws', 'runActions', 'rests', 'ends', 'spawned', 'goesOn'] as const),

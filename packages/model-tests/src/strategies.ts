@@ -6,7 +6,7 @@ import { exactKey, mergedKey } from './state-key.ts';
 
 /** Compares the full state, so that no two different states are merged. */
 export function exactStates({ options }: Subject): Strategy {
-  const { maxStates = options.mostStates ?? 10_000, maxDepth = 1_000, maxTimings = 256 } = options;
+  const { maxStates = 10_000, maxDepth = 1_000, maxTimings = 256 } = options;
   return { keys: (run) => [exactKey(run)], isMerging: false, maxStates, maxDepth, maxTimings };
 }
 

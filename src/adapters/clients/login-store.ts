@@ -19,8 +19,6 @@ export interface GatewayRecord {
   readonly pid: number;
   /** The `version` of the accounts that it enforces; `null` if it has none. */
   readonly version: string | null;
-  /** Absent for a gateway of 0.5.0. */
-  readonly canRotateKey?: true;
 }
 
 export interface LoginSnapshot {

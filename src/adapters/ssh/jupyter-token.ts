@@ -14,8 +14,6 @@ const probeDeadlineMs = 2_500;
 
 /** These commands also work on a container that this daemon has not provisioned. */
 export interface TokenCommands {
-  /** Whether the container's Jupyter can reload its token. That of an earlier release cannot. */
-  canReloadToken(node: Node, hostKeyFingerprint: string, signal: AbortSignal): Promise<boolean>;
   /** Resolves once Jupyter has revoked the previous token and its logins and connections, or if Jupyter is not running. */
   applyToken(node: Node, hostKeyFingerprint: string, signal: AbortSignal): Promise<void>;
 }
@@ -44,11 +42,6 @@ export function tokenCommands(
   }
 
   return {
-    async canReloadToken(node, fingerprint, signal) {
-      await pool.pin(node, fingerprint, signal);
-      return (await reload(node, signal)) !== '';
-    },
-
     async applyToken(node, fingerprint, signal) {
       await pool.pin(node, fingerprint, signal);
       if (!(await push(node, signal))) throw new RegentError('REGENT_NODE_FAILED', `Jupyter in ${node.taskId} did not load the token`);

@@ -13,7 +13,6 @@ import { stretch } from '../timeouts.ts';
 import type { Credentials } from './credentials.ts';
 import { controlSocket } from './jupyter-config.ts';
 import type { LoginCheck } from './jupyter-token.ts';
-import { hasKernelSupervisor } from './kernels.ts';
 import { lastLine, printable } from './output.ts';
 import type { ConnectionPool } from './pool.ts';
 import { script } from './scripts.ts';
@@ -39,19 +38,6 @@ async function control(pool: ConnectionPool, node: Node, command: ControlCommand
 
 const encodeRoster = (node: Node, roster: VersionedRoster): string => JSON.stringify({ ...roster, self: node.taskId });
 
-/**
- * Sends `serve` with the roster. An older image closes the socket on that unknown command, but so does a Jupyter that is exiting. Only an
- * image without a kernel supervisor gets the plain `serve`, because a current Jupyter without a roster would duplicate the kernels of other
- * containers.
- */
-async function serve(pool: ConnectionPool, node: Node, roster: VersionedRoster | undefined, signal: AbortSignal): Promise<string | null> {
-  if (roster !== undefined) {
-    const reply = await control(pool, node, `serve ${encodeRoster(node, roster)}`, signal);
-    if (reply !== '' || (await hasKernelSupervisor(pool, node, signal))) return reply;
-  }
-  return control(pool, node, 'serve', signal);
-}
-
 /** `warm` or `serving`; `null` if Jupyter is down or still loading. */
 export function jupyterMode(pool: ConnectionPool, node: Node, signal: AbortSignal, timeoutMs = controlTimeoutMs): Promise<string | null> {
   const timeout = AbortSignal.timeout(timeoutMs);
@@ -72,7 +58,7 @@ export function jupyterCommands(pool: ConnectionPool, credentials: Credentials, 
     async startJupyter(node, signal, roster) {
       let startedMs = Number.NEGATIVE_INFINITY;
       for (;;) {
-        const reply = await serve(pool, node, roster, signal);
+        const reply = await control(pool, node, roster === undefined ? 'serve' : `serve ${encodeRoster(node, roster)}`, signal);
         if (reply !== null && reply !== '') {
           const status = await checkLogin(node, signal);
           if (status === 200) return;
@@ -91,9 +77,7 @@ export function jupyterCommands(pool: ConnectionPool, credentials: Credentials, 
 
     async sendRoster(node, roster, signal) {
       const reply = await control(pool, node, `roster ${encodeRoster(node, roster)}`, signal);
-      if (reply === 'ok') return 'accepted';
-      if (reply === '' && !(await hasKernelSupervisor(pool, node, signal))) return 'unsupported';
-      throw new RegentError('REGENT_NODE_FAILED', printable(reply ?? '') || 'Jupyter is not running');
+      if (reply !== 'ok') throw new RegentError('REGENT_NODE_FAILED', printable(reply ?? '') || 'Jupyter is not running');
     },
 
     stopJupyter: (node, signal) => stopJupyter(pool, node, signal),

@@ -67,29 +67,20 @@ function parseSaved(text: string, mayWait: boolean): SavedKernels | null {
   }
 }
 
-/** Whether the container has a kernel supervisor. In an image of an earlier release, kernels stop with Jupyter. */
-export async function hasKernelSupervisor(pool: ConnectionPool, node: Node, signal: AbortSignal): Promise<boolean> {
-  return (await pool.run(node, 'checking for a kernel supervisor', script('kernels', 'supported'), signal)) !== '';
-}
-
-export function kernelCommands(pool: Pick<ConnectionPool, 'run'>): Pick<NodeShell, 'listKernels' | 'saveKernels' | 'endKernels'> {
+export function kernelCommands(pool: Pick<ConnectionPool, 'run'>): Pick<NodeShell, 'listKernels' | 'saveKernels'> {
   const invalid = (node: Node): never => {
     throw new RegentError('REGENT_NODE_FAILED', `the kernel supervisor in ${node.taskId} sent an invalid response`);
   };
   return {
     async listKernels(node, signal) {
       const output = await pool.run(node, 'listing the kernels', script('kernels', 'list'), signal);
-      return output === '' ? [] : (parseKernels(output) ?? invalid(node));
+      return parseKernels(output) ?? invalid(node);
     },
 
     async saveKernels(node, { withinMs, extraMs, mayWait = false }, signal) {
       const seconds = [withinMs, extraMs].map((ms) => String(Math.floor(ms / 1_000)));
       const output = await pool.run(node, 'saving variables', script('kernels', 'save', ...seconds, String(mayWait)), signal);
-      return output === '' ? { saved: [], failed: [] } : (parseSaved(output, mayWait) ?? invalid(node));
-    },
-
-    async endKernels(node, signal) {
-      await pool.run(node, 'stopping the kernels', script('kernels', 'end'), signal);
+      return parseSaved(output, mayWait) ?? invalid(node);
     },
   };
 }

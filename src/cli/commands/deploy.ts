@@ -6,7 +6,6 @@ import { readClusterFile } from '../../targets/servers/workstation/cluster-file.
 import { converge } from '../../targets/servers/workstation/converge.ts';
 import { fileArgument } from '../file-argument.ts';
 import { planText, printDeployed } from '../../targets/servers/workstation/report.ts';
-import { warnAboutOldKernels } from '../../targets/operations/lost-variables.ts';
 import { printResult, type Output } from '../../util/output.ts';
 import { provideNeeds } from '../../provision/needs/needs.ts';
 
@@ -17,9 +16,8 @@ export async function deploy(options: DeployOptions, output: Output, args: reado
   const { name } = file.settings;
   const dryRun = options.dryRun === true;
 
-  const approve = async ({ stages, fleet: { record } }: Plan, steps: readonly string[]): Promise<boolean> => {
+  const approve = async ({ stages }: Plan, steps: readonly string[]): Promise<boolean> => {
     if (!output.json) output.out(planText(name, steps));
-    if (record?.state === 'running') warnAboutOldKernels(record.settled?.deployment.version ?? null, output);
     if (dryRun) {
       printResult(output, { name, dryRun, steps }, 'Dry run: nothing was changed.');
       return false;

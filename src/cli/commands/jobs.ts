@@ -26,8 +26,7 @@ const followEveryMs = 500;
 const followOutageMs = 120_000;
 
 async function connect(options: Options): Promise<ApiClient> {
-  const { api, requireOperatorApi } = await findCluster(options);
-  requireOperatorApi();
+  const { api } = await findCluster(options);
   return api;
 }
 

@@ -9,7 +9,6 @@ import { timeoutMsOf } from '../../targets/operations/deadline.ts';
 export async function rebalance(options: Options, output: Output): Promise<number> {
   const timeoutMs = timeoutMsOf(options);
   const cluster = await findCluster(options);
-  cluster.requireOperatorApi();
   let moved = 0;
   const onMoved = (message: string): void => {
     moved += 1;

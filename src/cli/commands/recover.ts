@@ -19,7 +19,6 @@ export async function recover(options: RecoverOptions, output: Output): Promise<
   const countdown = startCountdown(options);
   const cluster = await findCluster(options);
   const { name, api } = cluster;
-  cluster.requireOperatorApi();
   const status = await api.until((now) => isSurveyed(now) && (wanted === undefined || isListCurrent(now)), countdown);
   const isLost = isQuorumLost(status);
   const snapshot = wanted === undefined ? null : chooseSnapshot(wanted, status.snapshots);

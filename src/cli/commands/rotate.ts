@@ -56,9 +56,5 @@ async function replaceLoginKey({ name, api }: Cluster, output: Output): Promise<
         next: "Each needs the infra etcd and its host's daemon, and may accept the old key until then. Run `./regent status`.",
       },
     );
-  const lines = [
-    'Replaced the login key. All sessions, personal tokens and invitation links have ended; passwords stay.',
-    'Release 0.5.0 can no longer open the accounts. Before a rollback, read docs/operations/older-releases.md.',
-  ];
-  printResult(output, { name }, lines.join('\n'));
+  printResult(output, { name }, 'Replaced the login key. All sessions, personal tokens and invitation links have ended; passwords stay.');
 }

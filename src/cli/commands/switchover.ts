@@ -15,8 +15,7 @@ const requestTimeoutMs = 60_000;
 /** Moves the leadership, and returns when Jupyter serves on the new leader. */
 export async function switchover(options: Options, output: Output, [wanted]: readonly string[]): Promise<number> {
   const countdown = startCountdown(options);
-  const { name, api, requireOperatorApi } = await findCluster(options);
-  requireOperatorApi();
+  const { name, api } = await findCluster(options);
   const before = await api.status();
   // Hostnames move with the leadership, so the request names tasks: it is repeated if a standby daemon takes over.
   const candidate = wanted === undefined ? undefined : findContainer(wanted, before.containers).taskId;

@@ -1,7 +1,6 @@
 import type { Options } from '../../config/options.ts';
 import { targetToUpgrade } from '../../targets/find-target.ts';
 import { kernelWaitOf } from '../../targets/operations/kernel-wait.ts';
-import { warnAboutOldKernels } from '../../targets/operations/lost-variables.ts';
 import type { UpgradePlan } from '../../targets/operations/upgrade-plan.ts';
 import type { Output } from '../../util/output.ts';
 import { provideNeeds } from '../../provision/needs/needs.ts';
@@ -14,7 +13,6 @@ export async function upgrade(options: Options & { readonly dryRun?: boolean }, 
   await provideNeeds({ page: true }, output);
   const plan = await target.upgrade(options, output, (proposed) => {
     if (!output.json) output.out(planText(proposed));
-    if (proposed.strategy === 'rolling' || proposed.strategy === 'manual') warnAboutOldKernels(proposed.from, output);
     return !dryRun;
   });
   if (output.json) output.out(`${JSON.stringify({ ...plan, dryRun })}\n`);
@@ -27,6 +25,6 @@ function planText({ name, from, to, strategy, steps, notes }: UpgradePlan): stri
   const title =
     strategy === 'none'
       ? `The cluster ${name} already runs Regent ${to}.`
-      : `Upgrade of the cluster ${name} from ${from ?? 'an earlier release'} to ${to} (${strategy}):`;
+      : `Upgrade of the cluster ${name} from ${from ?? 'its previous version'} to ${to} (${strategy}):`;
   return [title, ...steps.map((step, k) => `  ${k + 1}. ${step}`), ...notes, ''].join('\n');
 }

@@ -13,8 +13,7 @@ export const reportHeading = 'Regent report of';
 export const recordingTitle = 'recording of the latest incident';
 
 /** Reads the latest incident's summary and recording. Both texts are empty if there was no incident. */
-export async function readLatestIncident({ api, requireOperatorApi }: Cluster): Promise<{ summary: string; recording: string }> {
-  requireOperatorApi();
+export async function readLatestIncident({ api }: Cluster): Promise<{ summary: string; recording: string }> {
   const { failovers, incidents = [] } = await api.call(getHistory, undefined);
   const incident = incidents.at(-1);
   if (incident === undefined) return { summary: '', recording: '' };

@@ -4,7 +4,7 @@ import type { TokenCommands } from '../../adapters/ssh/jupyter-token.ts';
 import { digestOf, randomSecret } from '../../adapters/store/login-key.ts';
 import { rotateLoginKey } from '../../api/routes/keys.ts';
 import { addUser, forgetGateway, listUsers, removeUser, resetUser, setUserRole, type User } from '../../api/routes/users.ts';
-import { RegentError, UsageError, errorMessageOf } from '../../domain/errors.ts';
+import { UsageError, errorMessageOf } from '../../domain/errors.ts';
 import { createEvent } from '../../domain/events/catalog.ts';
 import * as changes from '../../domain/logins/changes.ts';
 import { demotedUsers, findAccount, roleOf, type Account, type Logins } from '../../domain/logins/state.ts';
@@ -190,11 +190,6 @@ function serveUsers({ api, accounts, scheduler, settings, emit, status }: Contex
 
   api.handle(rotateLoginKey, async () => {
     requireLogins();
-    const older = [...(await accounts.store.snapshot()).gateways.values()].find(({ canRotateKey }) => canRotateKey !== true);
-    if (older !== undefined)
-      throw new RegentError('REGENT_NOT_NOW', `cannot replace the login key: the gateway ${older.name} runs an earlier release`, {
-        next: 'Nothing was changed. Upgrade it, or if it is gone for good, run `./regent users forget-gateway HOST:PORT`.',
-      });
     await accounts.rotateKey();
     emit(createEvent('login.key_rotated', {}));
     return { unconfirmed: await accounts.unconfirmed() };

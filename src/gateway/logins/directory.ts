@@ -52,7 +52,7 @@ export class Directory {
     const store = new LoginStore(createEtcdJsonClient(options.endpoints, requestTimeoutMs), options.clusterName, options.key);
     this.#options = { ...options, store };
     const bootId = attempt(() => readFileSync('/proc/sys/kernel/random/boot_id', 'utf8').trim()) ?? '';
-    this.#self = { name: `${hostname()}:${options.port}`, host: hostname(), bootId, pid: process.pid, canRotateKey: true };
+    this.#self = { name: `${hostname()}:${options.port}`, host: hostname(), bootId, pid: process.pid };
     this.#findKey = keySource(options.key, options.keyFile);
   }
 

@@ -1,5 +1,5 @@
 /** A daemon that is known only by its address. Normally `run` started it, on the operator's own Mesos, Calico and storage. */
-import { ApiClient, type ClientOptions } from '../../api/client.ts';
+import { ApiClient } from '../../api/client.ts';
 import { getSettings } from '../../api/routes/diagnostics.ts';
 import { describeAddress } from '../../api/transport.ts';
 import { sourcesOf } from '../../config/sources.ts';
@@ -19,13 +19,13 @@ export type ExternalSelection =
   | { readonly kind: 'tls'; readonly name: string | undefined; readonly endpoints: readonly string[]; readonly credentials: string };
 
 /** @param config the configuration file on the command line */
-export function externalTarget(selection: ExternalSelection, config: unknown, clientOptions: ClientOptions): Target {
+export function externalTarget(selection: ExternalSelection, config: unknown): Target {
   async function connect(): Promise<Cluster> {
     const address =
       selection.kind === 'socket'
         ? { socket: selection.socket }
         : { endpoints: selection.endpoints, credentials: readCredentials(selection.credentials) };
-    const api = new ApiClient(address, clientOptions);
+    const api = new ApiClient(address);
     const { name, standby } = await api.status();
     if (selection.name !== undefined && selection.name !== name)
       throw new UsageError(`the daemon at ${describeAddress(address)} manages the cluster ${name}, not ${selection.name}`, {

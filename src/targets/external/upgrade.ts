@@ -10,19 +10,24 @@ import { kernelWaitOf } from '../operations/kernel-wait.ts';
 import type { Output } from '../../util/output.ts';
 import { describePlan, planRollout, rollOut } from '../operations/rollout.ts';
 import { sourcesOf } from '../../config/sources.ts';
-import type { UpgradePlan } from '../operations/upgrade-plan.ts';
+import { requireUpgradable, type UpgradePlan } from '../operations/upgrade-plan.ts';
 import { upgradeNeedsFile } from '../operations/misplaced.ts';
 import type { Cluster } from '../target.ts';
 
 const imageStep = "make this version's node image available on every agent, and set it as `image` in the configuration file";
 
 export async function planUpgrade({ name, api }: Cluster, options: Options, output: Output): Promise<UpgradePlan> {
-  const { version: from = null, isLocal, host } = await api.status();
+  const { version: from, isLocal, host } = await api.status();
   if (host !== undefined) throw upgradeNeedsFile(name);
   if (isLocal === true)
     throw new UsageError('the services and images of a local cluster are on its host', { next: 'Run upgrade there, with --name.' });
+  requireUpgradable(
+    name,
+    from,
+    "Take a backup, stop the daemons and gateways, and start them with this version. Then set this version's node image with `./regent apply --image IMAGE`.",
+  );
   const versions = { name, from, to: version };
-  if (from !== null && from.localeCompare(version, 'en', { numeric: true }) > 0)
+  if (from.localeCompare(version, 'en', { numeric: true }) > 0)
     throw new RegentError('REGENT_DOWNGRADE', `the cluster ${name} runs Regent ${from}, which is newer than this command (${version})`, {
       next: 'Nothing was changed. Use a newer version of Regent.',
     });

@@ -1,4 +1,4 @@
-/** A started local cluster. Its store provides tokens and logins if the daemon is down or of an earlier release. */
+/** A started local cluster. Its store provides tokens and logins if the daemon is down. */
 import { hasCode } from '../../api/errors.ts';
 import { getTokens, signSshKey } from '../../api/routes/access.ts';
 import { labUrlOfConfig } from '../../daemon/lab-url.ts';
@@ -7,9 +7,7 @@ import { apiCluster } from '../api-cluster.ts';
 import type { Cluster } from '../target.ts';
 import { localApi } from './access/api.ts';
 import { recordSize, readClusterFiles } from './access/cluster-files.ts';
-import { upgradeRequired } from './access/earlier-release.ts';
 import type * as StoredAccess from './access/store.ts';
-import { formatOf } from './description.ts';
 
 /** A frozen daemon must not delay the fallback for long. */
 const deadline = { timeoutMs: 3_000 };
@@ -17,8 +15,6 @@ const deadline = { timeoutMs: 3_000 };
 export function localCluster(name: string): Cluster {
   const api = localApi(name);
   const base = apiCluster(name, api);
-  // The daemon of release 8e28db5 only reports its status and tears down.
-  const isFirstRelease = (): boolean => formatOf(readClusterFiles(name).cluster) === 1;
   const tokens: Cluster['tokens'] = () => orFromStore(api.call(getTokens, undefined, deadline), (store) => store.storedTokens(name));
   return {
     ...base,
@@ -26,10 +22,6 @@ export function localCluster(name: string): Cluster {
     status: async () => (await import('./access/status.ts')).localStatus(name),
     verify: async () => (await import('./access/verify.ts')).verifyLocal(name),
     changeRequest: async (options, output) => (await import('./access/change-request.ts')).localRequest(base, options, output),
-    snapshot: async (countdown) =>
-      isFirstRelease()
-        ? (await import('./final-snapshot/final-snapshot.ts')).takeDirectSnapshot(readClusterFiles(name).cluster)
-        : base.snapshot(countdown),
     async agents() {
       const { mesos, agents } = readClusterFiles(name).cluster;
       return mesos === 'external' ? null : agents.map((agent) => agent.name);
@@ -48,16 +40,13 @@ export function localCluster(name: string): Cluster {
     signSshKey: (publicKey, user) =>
       orFromStore(api.call(signSshKey, { publicKey, user }, deadline), (store) => store.grantLoginFromStore(name, publicKey, user)),
     saveSize: (size) => recordSize(name, size),
-    requireOperatorApi() {
-      if (isFirstRelease()) throw upgradeRequired(name);
-    },
     restartAdvice: (option) => `run \`./regent apply ${option}\``,
   };
 }
 
 function orFromStore<T>(fromApi: Promise<T>, fromStore: (store: typeof StoredAccess) => Promise<T>): Promise<T> {
   return fromApi.catch(async (error: unknown) => {
-    if (!hasCode(error, 'REGENT_NO_DAEMON') && !hasCode(error, 'REGENT_OLDER_CONTAINERS')) throw error;
+    if (!hasCode(error, 'REGENT_NO_DAEMON')) throw error;
     return fromStore(await import('./access/store.ts'));
   });
 }

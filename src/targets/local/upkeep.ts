@@ -12,7 +12,6 @@ import { type RegentEvent } from '../../domain/events/catalog.ts';
 import { restartIfCompiled } from '../../util/compile-cache.ts';
 import { agentLinks } from './agents/agent-links.ts';
 import { watchPendingChange } from './apply/watch.ts';
-import { resetCpuWeight } from './host/cgroups.ts';
 import { completeCalico } from './control-plane/control-plane.ts';
 import { readDescription } from './description.ts';
 import { scheduleInfraEtcdSnapshots } from './control-plane/infra-etcd-snapshot.ts';
@@ -36,8 +35,6 @@ const nodes = cluster.agents.map(({ name }) => name);
 const linksOf = (node: string): ReturnType<typeof agentLinks> => agentLinks(cluster, node);
 
 keepEtcdPrioritized(cluster.name, journalOf(cluster.name));
-// An upgrade keeps the cgroups, but restarts this service.
-resetCpuWeight(cluster.name);
 startRouteReconciler(cluster, (why) => fail(why, 1));
 startHostReconciler(cluster, report);
 watchPendingChange(cluster.name);

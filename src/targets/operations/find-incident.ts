@@ -1,5 +1,5 @@
 import { getHistory } from '../../api/routes/failovers.ts';
-import { RegentError, UsageError } from '../../domain/errors.ts';
+import { UsageError } from '../../domain/errors.ts';
 import type { Cluster } from '../target.ts';
 
 /** @throws {UsageError} unless the text is an id or `latest` */
@@ -9,13 +9,8 @@ export function requireIncidentId(wanted: string): void {
 }
 
 /** Resolves to the id of an incident that has a recording. */
-export async function findRecordedIncident({ name, api, requireOperatorApi }: Cluster, wanted: string): Promise<number> {
-  requireOperatorApi();
-  const { incidents } = await api.call(getHistory, undefined);
-  if (incidents === undefined)
-    throw new RegentError('REGENT_OLDER_CONTAINERS', `the daemon of ${name} is of an earlier release, which records no incidents`, {
-      next: 'Run `./regent upgrade`.',
-    });
+export async function findRecordedIncident({ name, api }: Cluster, wanted: string): Promise<number> {
+  const { incidents = [] } = await api.call(getHistory, undefined);
   const found = wanted === 'latest' ? incidents.at(-1) : incidents.find(({ id }) => String(id) === wanted);
   const next = 'Run `./regent history`.';
   if (found === undefined) throw new UsageError(`${name} has no incident${wanted === 'latest' ? '' : ` ${wanted}`}`, { next });

@@ -1,5 +1,4 @@
 /** `chaos kill-leader` for a cluster that runs on other machines. It needs only the daemon's API, and works with every engine. */
-import { getHistory } from '../../api/routes/failovers.ts';
 import { hostnamesByTask } from '../../domain/containers/container-labels.ts';
 import { RegentError } from '../../domain/errors.ts';
 import { isActive } from '../../domain/changes/rollout.ts';
@@ -21,8 +20,6 @@ const killScript = `pid=$(cat /run/regent/init.pid) &&
  * @throws {RegentError} `REGENT_CHAOS` if the cluster is unhealthy before a fault
  */
 export async function killLeaderRounds(cluster: Cluster, { count, approve, onRound }: ChaosRequest): Promise<readonly RoundSummary[]> {
-  // A daemon of an earlier release cannot report the downtime, so it is refused before anything is killed.
-  await cluster.api.call(getHistory, undefined);
   await approve(cluster.name, leaderOf(await cluster.api.status()).kernels?.length ?? 0);
   const rounds: RoundSummary[] = [];
   while (rounds.length < count && rounds.at(-1)?.ok !== false) {

@@ -32,14 +32,3 @@ function describeLost(kernel: string, variables: readonly LostVariable[]): strin
   );
   return `not kept in ${describeKernel(kernel)}: ${groups.join('; ')}`;
 }
-
-/** Running kernels save their variables with the code of the release that started them. */
-export function warnAboutOldKernels(runningVersion: string | null, output: Output): void {
-  if (runningVersion === null || !/^0\.[3-6]\./.test(runningVersion)) return;
-  warn(
-    output,
-    `kernels that Regent ${runningVersion} started can lose variables when their containers are replaced, and cannot name them here. ` +
-      'This affects kernels with objects of Polars, LightGBM or other multithreaded libraries, or with a busy background thread. ' +
-      'To save such work to files first, press Ctrl-C now, and repeat the command later.',
-  );
-}

@@ -5,7 +5,7 @@ import { readinessTimeoutMs, type Readiness } from '../../domain/monitoring/read
 import type { Cluster } from '../target.ts';
 
 /**
- * Asks the daemon, or else the gateway: users can work without a daemon, and with one of an earlier release.
+ * Asks the daemon, or else the gateway: users can work without a daemon.
  *
  * @param findGateway returns `null` if only the daemon knows the gateway's address
  */
@@ -16,7 +16,7 @@ export async function readReadiness(
   try {
     return await (await connect()).api.call(getReadiness, undefined, { timeoutMs: readinessTimeoutMs + 4_000 });
   } catch (error) {
-    const gateway = hasCode(error, 'REGENT_NO_DAEMON') || hasCode(error, 'REGENT_OLDER_CONTAINERS') ? findGateway() : null;
+    const gateway = hasCode(error, 'REGENT_NO_DAEMON') ? findGateway() : null;
     if (gateway === null) throw error;
     return probeGateway(gateway);
   }

@@ -1,9 +1,10 @@
+import { RegentError } from '../../domain/errors.ts';
 import { exitOnInterrupt } from '../../util/interrupted.ts';
 import { warn, type Output } from '../../util/output.ts';
 
 export interface UpgradePlan {
   readonly name: string;
-  /** `null` for a release that did not record its version. */
+  /** `null` if an upgrade by restart is resumed. */
   readonly from: string | null;
   readonly to: string;
   /** `manual`: the operator must act first. `none`: there is nothing for this command to change. */
@@ -17,6 +18,18 @@ export interface UpgradePlan {
 
 /** Shows a plan, and returns whether to run it. */
 export type ApproveUpgrade = (plan: UpgradePlan) => boolean;
+
+/**
+ * @param running `undefined` if the cluster does not report its version
+ * @param advice how to stop the cluster, and start it with this version
+ * @throws {RegentError} `REGENT_MANUAL_UPGRADE` if the cluster is too old to be upgraded while it runs
+ */
+export function requireUpgradable(name: string, running: string | undefined, advice: string): asserts running is string {
+  if (running !== undefined && !/^0\.[0-7]\./.test(running)) return;
+  throw new RegentError('REGENT_MANUAL_UPGRADE', `cannot upgrade the cluster ${name} while it runs: its release is older than 0.8.0`, {
+    next: `Nothing was changed. ${advice}`,
+  });
+}
 
 /** Adds the note that terminals will stop. With `--json` the plan is printed only at the end, so the note is also a warning. */
 export function announceTerminals(plan: UpgradePlan, output: Output): UpgradePlan {

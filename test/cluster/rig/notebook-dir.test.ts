@@ -182,15 +182,12 @@ for (const [owner, group] of [
     assert.equal(sh('stat -c %u:%g a/new a/team/new'), `${owner}:${group}\n${owner}:41300\n`);
   });
 
-test('a cluster that release 0.5.0 has started keeps its ids when its mount is repaired, and asks for a restart', async () => {
+test('a description without the owner's groups keeps its ids when its mount is repaired', async () => {
   const cluster = await describeCluster(userFolder('a'));
   const { groups: _, ...notebookDir } = cluster.notebookDir ?? assert.fail();
   sh('install -g 41300 /dev/null a/file');
   await mountNotebookDir({ ...cluster, notebookDir });
   assert.equal(asContainerUser('stat -c %u:%g . file'), '1000:1000\n0:41300\n');
-  assert.match(notebookDirWarnings(cluster).join(), /git worktree prune.*regent down/);
-  for (const agent of cluster.agents) createNotebookMountPoint(cluster, agent);
-  assert.doesNotMatch(notebookDirWarnings(cluster).join(), /git worktree prune/);
 });
 
 test("mounts inside the folder stay invisible and mounted, and removing the cluster's folders deletes nothing", async () => {

@@ -101,11 +101,9 @@ describe('a rotation of the login key', { skip: noEtcd }, () => {
     }
   });
 
-  test('a gateway of 0.5.0 prevents it, and one that has missed it is named', async () => {
+  test('a gateway that has missed it is named', async () => {
     const record = { name: 'far:443', host: 'far', bootId: '', pid: 1, version: null };
     await world.accounts.store.putGateway('far', record);
-    await assert.rejects(world.api.call(rotateLoginKey, undefined), /far:443 runs an earlier release/);
-    await world.accounts.store.putGateway('far', { ...record, canRotateKey: true });
     const { exitCode, stderr } = await world.regent('rotate', '--login-key');
     await world.accounts.store.deleteGateway('far');
     assert.equal(exitCode, 1);

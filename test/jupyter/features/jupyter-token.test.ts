@@ -75,7 +75,6 @@ function cases(): void {
     token = 'second';
     await shell.startJupyter(node, never);
     assert.equal((await get('/api/me?token=first')).status, 403);
-    assert.equal(await shell.canReloadToken(node, fingerprint, never), true);
   });
 
   test('a rotation revokes the token, its cookies and every WebSocket, and keeps kernel variables', async () => {

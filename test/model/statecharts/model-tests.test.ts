@@ -181,9 +181,9 @@ test('an unbounded search is cut off and reported, and fails if the test gives a
     context: { items: [] },
     on: { ADD: [{ guard: 'isFull' }, { actions: assign({ items: ({ context }) => [...context.items, 1] }) }] },
   });
-  const found = model(machine, { mostStates: 20 });
+  const found = model(machine, { maxStates: 20 });
   assert.match(found['basket: every transition is taken'] ?? '', /cut off at 20 states[^]*basket on ADD \(1\)$/);
-  const shaped = model(machine, { mostStates: 20, shape: ({ items }) => items });
+  const shaped = model(machine, { maxStates: 20, shape: ({ items }) => items });
   assert.match(shaped[`basket: ${life}`] ?? '', /more than 20 states/);
 });
 

@@ -40,7 +40,6 @@ function fencedPorts(holdsLease: () => boolean) {
         'checkHealth',
         'sendRoster',
         'saveKernels',
-        'endKernels',
         'stopJupyter',
         'probeJupyter',
         'probeStorage',
@@ -89,7 +88,6 @@ const effects: readonly (readonly [name: string, act: (ports: ReturnType<typeof 
   ['stopJupyter', ({ shell }) => shell.stopJupyter(node, signal)],
   ['sendRoster', ({ shell }) => shell.sendRoster(node, { version: [1, 1], placement: 'leader', hosts: [] }, signal)],
   ['saveKernels', ({ shell }) => shell.saveKernels(node, { withinMs: 1, extraMs: 0 }, signal)],
-  ['endKernels', ({ shell }) => shell.endKernels(node, signal)],
   ['checkHealth', ({ shell }) => shell.checkHealth(node, { mayServe: false }, signal)],
 ];
 

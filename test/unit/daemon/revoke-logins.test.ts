@@ -5,7 +5,7 @@ import { openTokens } from '../../../src/daemon/tokens.ts';
 import { memorySecrets } from '../../support/memory-secrets.ts';
 
 /** @param routes the routed container at each read of the store; the last one repeats */
-async function rotate(routes: string[], { unreachable = '', isImageCurrent = true, timeoutMs = 60_000 }) {
+async function rotate(routes: string[], { unreachable = '', timeoutMs = 60_000 }) {
   const tokens = await openTokens(memorySecrets(), false);
   const old = tokens.current.jupyterToken;
   const updated: string[] = [];
@@ -17,7 +17,6 @@ async function rotate(routes: string[], { unreachable = '', isImageCurrent = tru
       return ['a', 'b', 'c'].map((taskId, slot) => ({ taskId, slot, address: '', fingerprint: '', isRouted: taskId === routed }));
     },
     shell: {
-      canReloadToken: async ({ taskId }) => (taskId === unreachable ? Promise.reject(new Error('unreachable')) : isImageCurrent),
       applyToken: async ({ taskId }) => {
         if (taskId === unreachable) throw new Error('unreachable');
         if (tokens.current.jupyterToken !== old) updated.push(taskId);
@@ -37,10 +36,6 @@ test('an unreachable follower does not fail a rotation', async () => {
 test('with an unreachable leader, a rotation succeeds only once the route has moved', async () => {
   assert.deepEqual(await rotate(['a'], { unreachable: 'a', timeoutMs: 0 }), ['REGENT_ROTATION_PENDING', 'replaced', 'bc']);
   assert.deepEqual(await rotate(['a', 'a', 'b'], { unreachable: 'a' }), ['done', 'replaced', 'bc']);
-});
-
-test('an image that cannot revoke logins is refused before anything changes', async () => {
-  assert.deepEqual(await rotate(['a'], { isImageCurrent: false }), ['REGENT_OLDER_CONTAINERS', 'kept', '']);
 });
 
 test('whichever write loses its reply, the active and a standby daemon end with the same new token', async () => {

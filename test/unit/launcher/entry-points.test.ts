@@ -20,12 +20,8 @@ const stored = [
 ];
 const shims = [
   'src/provision/keep-bricks.sh',
-  'src/rig/upkeep.ts',
-  'src/rig/image/build.ts',
-  'src/local/upkeep.ts',
   'src/cli/host-service/main.ts',
   'src/deploy/parts/renew-main.ts',
-  'src/deploy/parts/floating-address/watch-main.ts',
   'src/deploy/parts/engines/containers-cgroup.sh',
   ...['configure-mesh', 'enter-gluster', 'keep-firewall', 'mount-share', 'start-gateway'].map(
     (name) => `src/deploy/parts/scripts/${name}.sh`,

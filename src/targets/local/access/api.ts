@@ -1,7 +1,6 @@
 import { ApiClient } from '../../../api/client.ts';
 import type { ClusterStatus } from '../../../domain/monitoring/status.ts';
 import { readClusterFiles, socketPath } from './cluster-files.ts';
-import { completeStatus, upgradeRequired } from './earlier-release.ts';
 import { tearDown as tearDownRoute } from '../../../api/routes/cluster.ts';
 import type { OperatorCommand } from '../../../domain/changes/operator-commands.ts';
 import { succeeds } from '../../../util/attempt.ts';
@@ -14,11 +13,7 @@ export function localApi(name: string): ApiClient {
   readClusterFiles(name);
   return new ApiClient(
     { socket: socketPath(name) },
-    {
-      completeStatus,
-      unsupported: () => upgradeRequired(name),
-      adviceIfDown: 'Run `./regent up` to start it, or check `./regent logs daemon`.',
-    },
+    { adviceIfDown: 'Run `./regent up` to start it, or check `./regent logs daemon`.' },
   );
 }
 
@@ -26,7 +21,7 @@ export function localApi(name: string): ApiClient {
 export const readStatusOf = async (name: string): Promise<ClusterStatus> => localApi(name).status();
 
 /** Returns an API client for the code that manages a local cluster, which expects that the daemon may be down. */
-const clientAt = (socket: string): ApiClient => new ApiClient({ socket }, { completeStatus });
+const clientAt = (socket: string): ApiClient => new ApiClient({ socket });
 
 /** Reads the daemon's status; `null` if no daemon responds in time. */
 export function readStatus(socket: string, timeoutMs = 3_000): Promise<ClusterStatus | null> {

@@ -1,13 +1,12 @@
-/** A local cluster's store, for commands. It also stands in for the API if the daemon is down or of an earlier release. */
+/** A local cluster's store, for commands. It also stands in for the API if the daemon is down. */
 import { openEtcdAuthority, type EtcdAuthority } from '../../../adapters/etcd/authority.ts';
 import { openAuthority, type Authority } from '../../../adapters/ssh/authority.ts';
 import { createClusterStore } from '../../../adapters/store/cluster-store.ts';
 import { RegentError } from '../../../domain/errors.ts';
 import type { ClusterStore } from '../../../ports/cluster-store.ts';
 import { hint } from '../../../domain/hint.ts';
-import { formatOf, readDescription, type LocalCluster } from '../description.ts';
+import type { LocalCluster } from '../description.ts';
 import { keyPath, readClusterFiles } from './cluster-files.ts';
-import { upgradeRequired } from './earlier-release.ts';
 import { grantLogin, type LoginGrant } from '../../../adapters/ssh/operator-login.ts';
 import type { NamedContainer } from '../../../domain/containers/find-container.ts';
 import { nameAt } from '../../../domain/containers/naming.ts';
@@ -31,8 +30,6 @@ export function readAuthority(clusterName: string, store: ClusterStore): Promise
 }
 
 export function readEtcdAuthority(clusterName: string, store: ClusterStore): Promise<EtcdAuthority> {
-  const cluster = readDescription(clusterName);
-  if (cluster !== null && formatOf(cluster) === 1) return Promise.reject(upgradeRequired(clusterName));
   return openEtcdAuthority(clusterName, onlyRead(clusterName, store));
 }
 

@@ -21,7 +21,7 @@ import { isPortFree } from '../../../util/ports.ts';
 import { kernelWaitOf } from '../../operations/kernel-wait.ts';
 import { localApi } from '../access/api.ts';
 import { readClusterFiles } from '../access/cluster-files.ts';
-import { upgradeRequired } from '../access/earlier-release.ts';
+import { unsupportedByDaemon } from '../../../api/errors.ts';
 import { inspectAddress } from '../access/urls.ts';
 import { servicesFolder, type LocalCluster } from '../description.ts';
 import type { MergedSettings } from '../settings/merge-settings.ts';
@@ -69,7 +69,7 @@ export async function planRestart(merged: MergedSettings, saved: Patch, options:
   if (flags.length > 0 || namesFile) await checkGivenSettings({ ...merged, settings: after });
   if (flags.length === 0) return null;
 
-  if (cluster.isVersioned !== true) throw upgradeRequired(name);
+  if (cluster.isVersioned !== true) throw unsupportedByDaemon();
   requireSameVersion(name);
   requireSafeAddresses(after);
   await checkNewPorts(before, after);

@@ -3,8 +3,7 @@ import { RegentError } from '../../../domain/errors.ts';
 import { hasLeader, possiblyAhead, rankSources, type Survey } from '../../../domain/etcd/snapshot-source.ts';
 import type { Snapshot } from '../../../domain/etcd/snapshots.ts';
 import { poll } from '../../../util/wait.ts';
-import { openMembers, type Members } from './members.ts';
-import type { LocalCluster } from '../description.ts';
+import type { Members } from './members.ts';
 
 export interface FinalSnapshot {
   /** The newest snapshot in the share; `null` if no container holds etcd data. */
@@ -58,11 +57,4 @@ async function surveyAwake(members: Members): Promise<Survey> {
 function requireNone(ahead: readonly string[]): void {
   if (ahead.length > 0)
     throw new RegentError('REGENT_SNAPSHOT_FAILED', `etcd does not respond in container ${ahead.join(', ')}, which may hold newer keys`);
-}
-
-/** Takes a snapshot for a daemon that cannot (release 8e28db5), and returns all snapshots, newest first. */
-export async function takeDirectSnapshot(cluster: LocalCluster): Promise<readonly Snapshot[]> {
-  const members = await openMembers(cluster);
-  const survey = await members.survey();
-  return (await members.save(rankSources(survey), !hasLeader(survey))).snapshots;
 }

@@ -5,7 +5,7 @@
  * Only etcd has a high CPU weight, because it has the shortest deadlines and starts no programs. GlusterFS and the gateway work for
  * notebooks, and would pass such a weight on to them, so the services get only a moderate one.
  */
-import { existsSync, globSync, mkdirSync, readdirSync, readFileSync, rmdirSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmdirSync, writeFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { tryRead } from '../../../util/files.ts';
@@ -74,8 +74,6 @@ export function createServicesCgroup(name: string, mounted = hierarchies()): rea
   return joined;
 }
 
-const defaultWeights = { 1: { file: 'cpu.shares', weight: '1024' }, 2: { file: 'cpu.weight', weight: '100' } } as const;
-
 /** Creates children of the cluster's cgroup with equal CPU weights, so that busy containers cannot starve the services. */
 export function createCpuGroups(name: string, groups: readonly string[], mounted = hierarchies()): void {
   for (const { path: root, version, hasCpu } of mounted) {
@@ -83,16 +81,6 @@ export function createCpuGroups(name: string, groups: readonly string[], mounted
     const local = join(root, clusterCgroup(name));
     for (const group of groups) mkdirSync(join(local, group), { recursive: true });
     if (version === 2) for (const folder of [root, local]) enableController(join(folder, 'cgroup.subtree_control'), 'cpu', writeFileSync);
-  }
-}
-
-/** Gives a running cluster the default CPU weight. Releases up to 0.5.0 set a high one, with which busy kernels starved the host. */
-export function resetCpuWeight(name: string, mounted = hierarchies()): void {
-  for (const { path: root, version, hasCpu } of mounted) {
-    if (!hasCpu) continue;
-    const { file, weight } = defaultWeights[version];
-    // A host that is itself a container may refuse the write.
-    for (const path of globSync(join(root, clusterCgroup(name), `{,*/}${file}`))) attempt(() => writeFileSync(path, weight));
   }
 }
 

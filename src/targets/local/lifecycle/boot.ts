@@ -7,7 +7,6 @@ import { isRunning } from '../host/services.ts';
 import { addCommandVersion, runningVersion } from '../versions/running.ts';
 import { commandVersion } from '../../../provision/versions/manifest.ts';
 import { versions } from '../versions/store.ts';
-import { upgradeRequired } from '../access/earlier-release.ts';
 import { warn, type Output } from '../../../util/output.ts';
 
 function notCreated(name: string): RegentError {
@@ -20,7 +19,6 @@ export async function startAtBoot(name: string): Promise<void> {
   requireSystemd(name);
   requireKnownState(name);
   const running = readDescription(name);
-  if (running !== null && running.isVersioned !== true) throw upgradeRequired(name);
   const cluster = running ?? readFormerDescription(name);
   const current = versions.current(name);
   if (cluster?.isVersioned !== true || current === null) throw notCreated(name);

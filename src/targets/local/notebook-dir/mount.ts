@@ -2,7 +2,7 @@
  * Mounts the user's folder beside each agent's share, inside the folder that containers already bind. Below the share, the kernel would
  * detach it whenever a lookup there fails, and every access would wait for GlusterFS.
  */
-import { chmodSync, existsSync, mkdirSync, rmSync, statSync, writeFileSync, type BigIntStats } from 'node:fs';
+import { chmodSync, mkdirSync, rmSync, statSync, writeFileSync, type BigIntStats } from 'node:fs';
 import { join } from 'node:path';
 import { containerGroups, idMaps } from '../../../domain/containers/id-map.ts';
 import { MachineError } from '../../../domain/errors.ts';
@@ -74,14 +74,6 @@ export async function mountNotebookDir({ name, notebookDir, agents }: LocalClust
 
 const restartAdvice = (name: string): string => `Run ${hint('down', name)}, then ${hint('up', name)}`;
 
-/** Warns if release 0.5.0 created the mounts, which a rolling upgrade keeps. */
-export function outdatedFolderWarnings({ name, notebookDir, agents }: LocalCluster): readonly string[] {
-  if (notebookDir === undefined || agents.every((agent) => !isMountPoint(notebookMountOf(agent)) || existsSync(descriptionOf(agent))))
-    return [];
-  const missing = "containers lack the folder's host path and its owner's groups";
-  return [`notebook-dir: ${missing}, and \`git worktree prune\` there breaks the host's worktrees. ${restartAdvice(name)}`];
-}
-
 /** Returns the warnings about the notebook folder for `up`, `status` and `verify`. */
 export function notebookDirWarnings(cluster: LocalCluster): readonly string[] {
   const { name, notebookDir } = cluster;
@@ -95,7 +87,6 @@ export function notebookDirWarnings(cluster: LocalCluster): readonly string[] {
   const freeMib = freeMibAt(path);
   return [
     ...(Number(status.uid) === uid ? [] : [`notebook-dir: "${path}" has another owner now. ${restartAdvice(name)} with --notebook-dir`]),
-    ...outdatedFolderWarnings(cluster),
     ...nestedMountWarnings(path),
     ...(freeMib < minFreeMib ? [`notebook-dir: only ${freeMib} MiB are free on the disk of "${path}"`] : []),
   ];

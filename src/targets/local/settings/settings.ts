@@ -184,7 +184,7 @@ function refuseOtherSettings(settings: ClusterLayout, standing: LocalCluster): v
       'REGENT_OLDER_CONTAINERS',
       `the cluster ${settings.name} was started by an older release, whose infra etcd has no authentication`,
       {
-        next: 'Run `./regent upgrade`, then repeat this command. Data and settings are kept.',
+        next: 'Run `./regent down`, then repeat this command. Data and settings are kept.',
       },
     );
   const requested: (readonly [string, string | undefined, string])[] = [

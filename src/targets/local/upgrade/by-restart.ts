@@ -30,7 +30,7 @@ import { resumeService, suspendService } from './suspend.ts';
 
 export async function planRestart(
   cluster: LocalCluster,
-  from: string | null,
+  from: string,
   wait: KernelWaitRequest,
   output: Output,
 ): Promise<UpgradePlan> {

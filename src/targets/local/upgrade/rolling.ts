@@ -8,7 +8,6 @@ import { isBootServiceInstalled, writeBootService } from '../lifecycle/boot-serv
 import { addControlPlaneServices, awaitControlPlane } from '../control-plane/control-plane.ts';
 import { servicesFolder, writeDescription, type LocalCluster } from '../description.ts';
 import { removeOtherImages } from '../docker/images.ts';
-import { outdatedFolderWarnings } from '../notebook-dir/mount.ts';
 import type { LocalSettings } from '../settings/settings.ts';
 import { readUpgradeRecord, recordFor, writeUpgradeRecord, type UpgradeRecord } from './record.ts';
 import { describeUpgrade, planUpgrade } from '../../../domain/changes/local-plan.ts';
@@ -57,7 +56,7 @@ export async function planRolling(cluster: LocalCluster, running: string, wait: 
   const packages = packagesOf(settings, imageInputs['requirements']);
   const image = keepsImage ? cluster.image : nodeImage(cacheDirectory(), packages).tag;
   const notes = settings.image === undefined ? [] : [`Your own image is kept. To replace it, run ${hint('apply --image FILE', name)}.`];
-  const summary = { name, from: record.from, to, notes: [...notes, ...outdatedFolderWarnings(cluster)] };
+  const summary = { name, from: record.from, to, notes };
   const status = await readStatus(socketPath(name));
   if (unfinished === null && isActive(status?.rollout))
     throw new RegentError('REGENT_NOT_NOW', 'a rollout is in progress', { next: `Wait for it with ${hint('apply', name)}, then upgrade.` });

@@ -16,7 +16,7 @@ import { readConfig } from '../access/cluster-files.ts';
 import { requireRoot } from '../../../util/require-root.ts';
 import { kernelWaitOf, type KernelWaitRequest } from '../../operations/kernel-wait.ts';
 import type { Output } from '../../../util/output.ts';
-import { runIfApproved, type UpgradePlan, type ApproveUpgrade } from '../../operations/upgrade-plan.ts';
+import { requireUpgradable, runIfApproved, type UpgradePlan, type ApproveUpgrade } from '../../operations/upgrade-plan.ts';
 import { canResumeRestart, planRestart, stopAndStart } from './by-restart.ts';
 import { planRolling } from './rolling.ts';
 import type { Options } from '../../../config/options.ts';
@@ -53,9 +53,10 @@ async function planLocal(name: string, wait: KernelWaitRequest, output: Output):
     });
   requireNoRestart(name);
   const running = cluster.isVersioned === true ? versions.current(name) : null;
+  const advice = `Run ${hint('down', name)}, which keeps the data and the settings, and then ${hint('up', name)}.`;
+  requireUpgradable(name, running?.id, advice);
   const withAdvice = (plan: UpgradePlan): UpgradePlan =>
     plan.strategy === 'none' ? plan : { ...plan, notes: [...plan.notes, ...egressModeAdvice(cluster)] };
-  if (running === null) return withAdvice(await planRestart(cluster, null, wait, output));
   const strategy = chooseStrategy(
     { ...running, etcdMinor: etcdMinorOf(versions.path(running.id)) },
     { id: commandVersion(), formats, etcdMinor: etcdMinorOf(installationRoot) },

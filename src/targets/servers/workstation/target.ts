@@ -36,6 +36,7 @@ import { chooseNetworks, ownNetworks } from '../plan/networks.ts';
 import { listedNetworks } from '../../../adapters/egress/listed-networks.ts';
 import { hiddenDestinationWarnings } from '../../../domain/egress/own-networks.ts';
 import { requireOpenableHostPorts } from '../../../domain/settings/host-ports.ts';
+import { requireUpgradable } from '../../operations/upgrade-plan.ts';
 import { stillApplied, type KeptSettings } from './kept-settings.ts';
 
 export interface TargetRequest extends Pick<Fleet, 'record' | 'secrets'>, PackageRequest {
@@ -123,6 +124,8 @@ export async function resolveTarget(request: TargetRequest): Promise<Target> {
 
 function requireCompatible({ record }: TargetRequest, release: Target['release']): void {
   if (record === null) return;
+  const next = 'Take a backup, run `./regent undeploy FILE`, which keeps the data, and deploy again.';
+  if (record.state === 'running') requireUpgradable(record.deployment.name, record.deployment.version, next);
   const supported = { id: commandVersion(), ...release, formats: { ...formats, logins: 1 } };
   const deployed = { id: record.deployment.version, ...record.release, formats: onServers(record.release.formats) };
   const strategy = chooseStrategy(deployed, supported, []);
@@ -130,9 +133,7 @@ function requireCompatible({ record }: TargetRequest, release: Target['release']
     throw new RegentError(
       'REGENT_OTHER_VERSION',
       `Regent ${commandVersion()} migrates stored data, so it cannot run beside the old version`,
-      {
-        next: 'Take a backup, run `./regent undeploy FILE`, which keeps the data, and deploy again.',
-      },
+      { next },
     );
 }
 

@@ -1,7 +1,5 @@
 /** `upgrade` for servers: a deploy that may change only the version and the image. */
 import { isDeepStrictEqual } from 'node:util';
-import type { Deployment } from '../deployment.ts';
-import { usesGluster } from '../parts/gluster/layout.ts';
 import type { Plan } from '../plan/plan.ts';
 import { shareCacheAdvice } from '../plan/share-cache.ts';
 import { UsageError } from '../../../domain/errors.ts';
@@ -38,15 +36,6 @@ function toUpgrade({ fleet: { record }, target, stages }: Plan, steps: readonly 
     to: version,
     strategy: isCurrent ? 'none' : 'rolling',
     steps: isCurrent ? [] : steps,
-    notes: isCurrent ? [] : [...shareCacheAdvice(target.deployment), ...egressModeAdvice(target.deployment), ...remountAdvice(deployment)],
+    notes: isCurrent ? [] : [...shareCacheAdvice(target.deployment), ...egressModeAdvice(target.deployment)],
   };
-}
-
-/**
- * Advises a remount if the previous release was 0.3, 0.4 or 0.5. An upgrade leaves the share mounted, because a remount invalidates open
- * files.
- */
-function remountAdvice(before: Deployment): readonly string[] {
-  if (!usesGluster(before) || !/^0\.[345]\./.test(before.version)) return [];
-  return ['Each host prevents stale reads only after it has remounted the share. See Stale reads in docs/reference/storage.md.'];
 }

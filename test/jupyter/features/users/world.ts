@@ -127,7 +127,7 @@ export class World {
         refresh: async () => void (this.demotedAtRefresh = await this.accounts.demotedUsers()),
       },
       settings,
-      shell: { canReloadToken: async () => true, applyToken: async () => undefined },
+      shell: { applyToken: async () => undefined },
       status,
       storedNodes: async () => [],
       tokens: {

@@ -47,27 +47,23 @@ function jupyter(answers: Parameters<typeof scriptedPool>[0]) {
   return { calls, ...jupyterCommands(pool, credentials, () => Promise.resolve(200)) };
 }
 
-test('Jupyter serves without a roster only if its image has no kernel supervisor', async () => {
-  const older = jupyter({ 'ask serve': ['serving'] });
-  await older.startJupyter(node, signal, roster);
-  assert.deepEqual(older.calls, [`ask serve ${json}`, 'kernels supported', 'ask serve']);
-  const exiting = jupyter({ [`ask serve ${json}`]: ['', 'serving'], 'kernels supported': ['yes\n'] });
+test('a Jupyter that hangs up is asked again with the roster', async () => {
+  const exiting = jupyter({ [`ask serve ${json}`]: ['', 'serving'] });
   await exiting.startJupyter(node, signal, roster);
   assert.ok(!exiting.calls.includes('ask serve'));
 });
 
-test('a Jupyter that hangs up is not mistaken for one of an older image', async () => {
-  const send = (reply: string | null, supported: string) =>
-    jupyter({ [`ask roster ${json}`]: [reply], 'kernels supported': [supported] }).sendRoster(node, roster, signal);
-  assert.deepEqual([await send('ok', 'yes'), await send('', '')], ['accepted', 'unsupported']);
-  await assert.rejects(send('', 'yes'), { code: 'REGENT_NODE_FAILED' });
-  await assert.rejects(send(null, ''), { code: 'REGENT_NODE_FAILED', message: 'Jupyter is not running' });
-  await assert.rejects(send('stale roster', ''), { message: 'stale roster' });
+test('a roster counts as delivered only if Jupyter confirms it', async () => {
+  const send = (reply: string | null) => jupyter({ [`ask roster ${json}`]: [reply] }).sendRoster(node, roster, signal);
+  await send('ok');
+  await assert.rejects(send(''), { code: 'REGENT_NODE_FAILED' });
+  await assert.rejects(send(null), { code: 'REGENT_NODE_FAILED', message: 'Jupyter is not running' });
+  await assert.rejects(send('stale roster'), { message: 'stale roster' });
 });
 
-test('an older image has no kernels to wait for, but an invalid response is a failure', async () => {
+test('an invalid response is a failure', async () => {
   const commands = (output: string) => kernelCommands(scriptedPool({ 'kernels list': [output], 'kernels save': [output] }).pool);
-  assert.deepEqual(await commands('').listKernels(node, signal), []);
+  await assert.rejects(commands('').listKernels(node, signal), { code: 'REGENT_NODE_FAILED' });
   await assert.rejects(commands('{}').listKernels(node, signal), { code: 'REGENT_NODE_FAILED' });
   const deadline = { withinMs: 1_000, extraMs: 0 };
   await assert.rejects(commands('{}').saveKernels(node, deadline, signal), { code: 'REGENT_NODE_FAILED' });
@@ -79,11 +75,6 @@ test('an older image has no kernels to wait for, but an invalid response is a fa
     { name: 'y', reason: 'unknown' },
   ];
   assert.deepEqual((await commands(partial).saveKernels(node, deadline, signal)).unsaved, [{ id: 'a', variables }]);
-});
-
-test('stopping the kernels fails if their supervisor does', async () => {
-  const { pool } = scriptedPool({ 'kernels end': [() => Promise.reject(new Error('still running'))] });
-  await assert.rejects(kernelCommands(pool).endKernels(node, signal), /still running/);
 });
 
 test('a container can postpone only a save that may wait, and its missing space must be a number of bytes', async () => {

@@ -39,12 +39,15 @@ async function planAgainst(context: TestContext, daemonVersion: string | undefin
 }
 
 test('with an older daemon, the manual steps are named and no container is replaced', async (context) => {
-  for (const older of [undefined, '0.2.10']) {
-    const { plan, changes } = await planAgainst(context, older, 'node:new');
-    assert.match(plan.steps.join('\n'), /restart the daemons.*restart the gateways.*node image/s);
-    await assert.rejects(async () => plan.run?.(), { code: 'REGENT_MANUAL_UPGRADE' });
-    assert.deepEqual(changes, []);
-  }
+  const { plan, changes } = await planAgainst(context, '0.8.0', 'node:new');
+  assert.match(plan.steps.join('\n'), /restart the daemons.*restart the gateways.*node image/s);
+  await assert.rejects(async () => plan.run?.(), { code: 'REGENT_MANUAL_UPGRADE' });
+  assert.deepEqual(changes, []);
+});
+
+test('a daemon that is older than 0.8.0 must be stopped first', async (context) => {
+  for (const older of [undefined, '0.2.10', '0.7.0'])
+    await assert.rejects(planAgainst(context, older, 'node:new'), { code: 'REGENT_MANUAL_UPGRADE', next: /stop the daemons/ });
 });
 
 test('an agent on which the new daemon could repair nothing is named before any step', async (context) => {

@@ -6,7 +6,6 @@ import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import {
   createCpuGroups,
-  resetCpuWeight,
   forbidSwap,
   hierarchies,
   capContainerCpu,
@@ -67,25 +66,6 @@ test('services and containers get a cgroup with the default weight in every hier
   assert.deepEqual(globSync('**/cpu.weight', { cwd: second }), []);
   for (const group of ['', 'regent-one']) assert.equal(read(second, group, 'cgroup.subtree_control'), '+cpu');
 });
-
-for (const [version, file, normal] of [
-  [1, 'cpu.shares', '1024'],
-  [2, 'cpu.weight', '100'],
-] as const)
-  test(`on cgroup v${version}, an earlier release's weights are reset, but not those of containers or other clusters`, (context) => {
-    const mounted = fake(context, { version, hasCpu: true });
-    const groups = ['regent-one', 'regent-one/services', 'regent-one/containers', 'regent-one/containers/id', 'regent-two'];
-    const folders = groups.map((group) => join(mounted[0]?.path ?? '', group));
-    for (const folder of folders) {
-      mkdirSync(folder);
-      writeFileSync(join(folder, file), '10000');
-    }
-    resetCpuWeight('one', mounted);
-    assert.deepEqual(
-      folders.map((folder) => read(folder, file)),
-      [normal, normal, normal, '10000', '10000'],
-    );
-  });
 
 test('containers are capped at 95 % of the CPUs in both cgroup versions', (context) => {
   const mounted = fake(context, { version: 1, hasCpu: true }, { version: 2, hasCpu: true });

@@ -7,7 +7,6 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { ApiClient } from '../../../../src/api/client.ts';
-import { completeStatus } from '../../../../src/targets/local/access/earlier-release.ts';
 import { restoreSnapshot } from '../../../../src/targets/operations/etcd-operations.ts';
 
 const restored = { code: 'snapshot.restored', fields: { file: 'a.db' }, sentence: 'any wording' };
@@ -29,7 +28,7 @@ async function restore(afterOrder: object): Promise<readonly string[]> {
     response.end(JSON.stringify(method === 'POST' ? { isTaken: true } : status));
   });
   await once(server.listen(socket), 'listening');
-  const events = await restoreSnapshot(new ApiClient({ socket }, { completeStatus }), 'a.db', { timeoutMs: 0 });
+  const events = await restoreSnapshot(new ApiClient({ socket }), 'a.db', { timeoutMs: 0 });
   return events.map(({ code }) => code);
 }
 

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { createEvent } from '../../../../src/domain/events/catalog.ts';
 import type { ClusterStatus } from '../../../../src/domain/monitoring/status.ts';
 import { kernelReporter } from '../../../../src/targets/operations/kernel-wait.ts';
-import { reportingLostVariables, warnAboutOldKernels } from '../../../../src/targets/operations/lost-variables.ts';
+import { reportingLostVariables } from '../../../../src/targets/operations/lost-variables.ts';
 import { createOutput, printResult, type Output } from '../../../../src/util/output.ts';
 
 const lastLine = 'regent: warning: not kept in a.ipynb: log, out (it holds a file)\n';
@@ -36,15 +36,6 @@ test('a move that fails names them too', async () => {
   const { lines, output } = recording(false);
   await assert.rejects(reportingLostVariables(output, (reporting) => (moveTwice(reporting), Promise.reject(new Error('rolled back')))));
   assert.equal(lines.at(-1), lastLine);
-});
-
-test('an upgrade warns only about the kernels of releases that pickle in a forked process', () => {
-  const warnings = ['0.5.0-ab', '0.6.0-ab', '0.7.0-ab', '0.60.0', null].map((version) => {
-    const { lines, output } = recording(true);
-    warnAboutOldKernels(version, output);
-    return lines.length;
-  });
-  assert.deepEqual(warnings, [1, 1, 0, 0, 0]);
 });
 
 test("messages name VS Code's notebook and the kernels of other languages, and the JSON keeps their values", async () => {

@@ -149,3 +149,16 @@ test("the format of a local cluster's state folder neither blocks an upgrade of 
   assert.deepEqual(Object.keys((await upgradeFrom({ stateFolder: 1 })).release.formats), ['keyFile', 'store', 'backup']);
   await assert.rejects(upgradeFrom({ store: 1 }), { code: 'REGENT_OTHER_VERSION' });
 });
+
+test('servers that run a release before 0.8.0 are refused until they are undeployed', async () => {
+  const request = { file: read(minimal), record: null, secrets: {}, prefersLocalImage: false, warn: () => undefined };
+  const first = await resolveTarget(request);
+  const upgradeFrom = (version: string, state: 'running' | 'stopped'): ReturnType<typeof resolveTarget> => {
+    const deployment = { ...first.deployment, version, hosts: [], departed: [] };
+    const record = { ...first, deployment, state, format: 1, serial: 1, settled: null, joining: [], lastIndex: 3, restore: null };
+    return resolveTarget({ ...request, record });
+  };
+  await assert.rejects(upgradeFrom('0.7.0-ab', 'running'), { code: 'REGENT_MANUAL_UPGRADE', next: /undeploy/ });
+  await upgradeFrom('0.7.0-ab', 'stopped');
+  for (const version of ['0.8.0-ab', '0.10.0-ab']) await upgradeFrom(version, 'running');
+});

@@ -1,2 +1,0 @@
-/** Service definitions from releases up to 0.5.0 execute this path. */
-import '../../../targets/servers/parts/floating-address/watch-main.ts';

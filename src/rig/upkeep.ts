@@ -1,2 +1,0 @@
-/** A running cluster of an earlier release restarts its upkeep from this path. */
-import '../targets/local/upkeep.ts';
