@@ -50,7 +50,7 @@ def test_a_package_imports_only_what_its_docstring_allows(package):
         "from regent_jupyter.outputs import merge",
         "from ..outputs.merge import merge",
         "def f(): import regent_jupyter.server",
-        "import regent_atomic",
+        "import regent_backup",
         "from regent_jupyter.packages import hook",
     ],
 )

@@ -115,7 +115,7 @@ def run_with_packages(modules, program, *arguments, home):
 
 def assert_reaches_main(modules, flags, *program, **options):
     python = SYSTEM_PYTHON if "S" in flags else sys.executable
-    # regent_exit_guard.py takes two numbers.
+    # exit_guard takes two numbers.
     files = run(python, flags, "-c", UNTIL_MAIN.read_text(), *program, "0", "0", **options).splitlines()
     assert files and [file for file in files if not Path(file).is_relative_to(modules)] == []
 
@@ -180,7 +180,8 @@ def test_every_path_that_a_script_of_the_image_names_exists(installation):  # no
 
 
 def test_every_name_that_a_script_or_an_exempt_module_uses_exists(modules, tmp_path):
-    assert {"regent_kernels.server.setup.CONFIG", "regent_versions.handlers.install", "regent_remount.load_ipython_extension"} <= NAMES
+    samples = ["kernels.server.setup.CONFIG", "versions.handlers.install", "container.remount"]
+    assert {f"regent_jupyter.{name}" for name in samples} <= NAMES
     program = """
 import pkgutil
 for name in sys.argv[1:]:
@@ -190,18 +191,10 @@ for name in sys.argv[1:]:
     assert set(run_with_packages(modules, program, *sorted(NAMES), home=tmp_path).split()) == NAMES
 
 
-def test_every_forwarding_module_and_every_name_in_it_is_needed():
-    programs = {*RUN_BY_DAEMONS, *(program for _, program, _ in COMMANDS), *(f"{module}.py" for _, module in PATH_FILES.values())}
+def test_every_forwarding_module_is_needed():
+    needed = {*RUN_BY_DAEMONS, *(f"{module}.py" for _, module in PATH_FILES.values())}
     folder = PROJECT / "forwarding"
-    offered = set()
-    for file in folder.rglob("*.py"):
-        path = file.relative_to(folder)
-        if str(path) not in programs:
-            module = ".".join(path.with_suffix("").parts).removesuffix(".__init__")
-            imports = [node for node in ast.parse(file.read_text()).body if isinstance(node, ast.ImportFrom)]
-            offered |= {module, *(f"{module}.{alias.asname or alias.name}" for node in imports for alias in node.names)}
-    assert offered
-    assert {name for name in offered if not any(f"{used}.".startswith(f"{name}.") for used in NAMES)} == set()
+    assert {str(file.relative_to(folder)) for file in folder.rglob("*.py")} <= needed
 
 
 def test_the_wheel_has_the_exempt_modules_unchanged(modules):

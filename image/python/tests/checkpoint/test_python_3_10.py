@@ -31,7 +31,8 @@ def test_a_kernel_on_python_3_10_loads_every_extension_and_finds_no_stale_mount(
     node.launcher = old_launcher
     kernel = node.kernel("import sys, threading; from regent_jupyter.container import stale_mount")
     assert kernel.value("sys.version_info[:2]") == (3, 10)
-    assert {"regent", "regent_checkpoint", "regent_history", "regent_remount"} <= kernel.value("get_ipython().extension_manager.loaded")
+    loaded = kernel.value("get_ipython().extension_manager.loaded")
+    assert {"regent", "regent_checkpoint", "regent_history", "regent_jupyter.container.remount"} <= loaded
     assert "regent-remount" in kernel.value("[thread.name for thread in threading.enumerate()]")
     assert kernel.value("stale_mount.stale_target('/proc/self/cwd', stale_mount.mounts())") is None
     assert kernel.wait_for_status("saved") == {}

@@ -28,7 +28,7 @@ def jp_server_config(tmp_path):
     """The manager's settings are those of the image's jupyter_config.py."""
     return {
         "ServerApp": {
-            "contents_manager_class": "regent_outputs.contents.OutputsContentsManager",
+            "contents_manager_class": "regent_jupyter.outputs.contents.OutputsContentsManager",
             "jpserver_extensions": {"jupyter_server_terminals": False},
         },
         "FileContentsManager": {"delete_to_trash": False, "always_delete_dir": True},

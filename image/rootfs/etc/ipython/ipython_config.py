@@ -8,7 +8,7 @@ import regent_history
 c.HistoryManager.hist_file = regent_history.database()
 c.InteractiveShellApp.extensions = [
     "regent_history",
-    "regent_remount",
+    "regent_jupyter.container.remount",
     "regent_jupyter.container.kernel_threads",
     "regent_jupyter.container.refusals",
     *regent.startup_extensions(),

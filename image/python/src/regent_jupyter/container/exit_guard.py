@@ -1,5 +1,5 @@
 """
-regent_exit_guard.py INIT TINI: kills the services and kernels as soon as one of these two processes exits.
+exit_guard INIT TINI: kills the services and kernels as soon as one of these two processes exits.
 
 Under the Mesos containerizer, PID 1 is the executor. It reports the task as terminal, and exits about a second later. By then the daemon
 has started Jupyter in another container.
@@ -23,3 +23,7 @@ def main(init: int, tini: int) -> None:
     with suppress(ProcessLookupError):
         os.killpg(init, signal.SIGKILL)
     os.execv(KILL_KERNELS, [KILL_KERNELS])
+
+
+if __name__ == "__main__":
+    main()

@@ -1,8 +1,8 @@
 """
 Prepares the data folder of a new etcd cluster, before its member starts:
 
-    regent_etcd_seed.py snapshot NOW_MS   from the newest intact snapshot, whose key comes on standard input; prints a report in JSON
-    regent_etcd_seed.py survivor          as the only member, from its own log or a later one of a dead member on this host
+    seed snapshot NOW_MS   from the newest intact snapshot, whose key comes on standard input; prints a report in JSON
+    seed survivor          as the only member, from its own log or a later one of a dead member on this host
 
 Both read the member's ETCD_* variables, may be interrupted and repeated, and raise the revision above any that clients have seen.
 """
@@ -147,3 +147,7 @@ def main() -> None:
         sys.exit(error.stderr.decode(errors="replace").strip()[-300:])
     finally:
         shutil.rmtree(SCRATCH, ignore_errors=True)
+
+
+if __name__ == "__main__":
+    main()

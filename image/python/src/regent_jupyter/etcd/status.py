@@ -52,3 +52,7 @@ def main() -> None:
     sys.stdout.write(output)
     sys.stderr.write(errors)
     sys.exit(status)
+
+
+if __name__ == "__main__":
+    main()

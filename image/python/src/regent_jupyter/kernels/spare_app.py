@@ -29,7 +29,7 @@ PRELOADED = (
     "regent",
     "regent_checkpoint.session",
     "regent_history",
-    "regent_remount",
+    "regent_jupyter.container.remount",
     "regent_jupyter.container.kernel_threads",
     "regent_jupyter.container.refusals",
 )

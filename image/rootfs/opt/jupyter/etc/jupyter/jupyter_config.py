@@ -4,7 +4,7 @@ import hmac
 import sys
 
 sys.path.append("/usr/lib/regent/python")
-from regent_packages.jupyter import find_config, find_data
+from regent_jupyter.packages.jupyter import find_config, find_data
 from regent_signatures import FolderSignatureStore
 
 find_data()
@@ -21,8 +21,8 @@ except OSError:
 
 # A server that the user has installed keeps its own contents manager.
 if sys.prefix == "/opt/jupyter":
-    c.ServerApp.contents_manager_class = "regent_outputs.contents.OutputsContentsManager"
-    # regent_versions keeps deleted files. A desktop trash would be invisible, and would never expire.
+    c.ServerApp.contents_manager_class = "regent_jupyter.outputs.contents.OutputsContentsManager"
+    # regent_jupyter.versions keeps deleted files. A desktop trash would be invisible, and would never expire.
     c.FileContentsManager.delete_to_trash = False
     c.FileContentsManager.always_delete_dir = True
 # A terminal in Jupyter's root shows it by its short path.

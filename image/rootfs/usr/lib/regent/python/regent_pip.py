@@ -1,4 +1,4 @@
-"""Says in plain words why `pip install` finds nothing, where no index of packages is reached. Called by regent_packages/explain.py."""
+"""Says in plain words why `pip install` finds nothing, where no index of packages is reached. Called by regent_jupyter/packages/explain.py."""
 
 import sys
 

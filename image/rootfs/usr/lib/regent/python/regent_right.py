@@ -1,7 +1,7 @@
 """
 Whether this container's Jupyter may still serve. A majority of the etcd members must confirm it, over and over; the reason and the same
 figures are in src/domain/right-to-serve.ts. Without that word the container may be cut off, and another Jupyter may be about to start, so
-this one is ended. The same answers renew the kernel lease; see regent_kernel_lease.py.
+this one is ended. The same answers renew the kernel lease; see regent_jupyter/lease/kernels.py.
 """
 
 import os
@@ -13,9 +13,9 @@ import time
 sys.path.insert(0, os.path.dirname(__file__))
 import regent_sessions
 from regent_etcd import decoded, encoded, settings
-from regent_etcd_client import FAILURES, Client
-from regent_kernel_lease import KernelLease
-from regent_lease_socket import LeaseSocket
+from regent_jupyter.etcd.client import FAILURES, Client
+from regent_jupyter.lease.kernels import KernelLease
+from regent_jupyter.lease.publisher import LeaseSocket
 from regent_sockets import listeners
 
 RIGHT_S = 3.0

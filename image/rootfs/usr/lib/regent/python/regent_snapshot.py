@@ -24,8 +24,8 @@ import time
 from pathlib import Path
 
 sys.path.insert(0, os.path.dirname(__file__))
-from regent_etcd_client import Client, private_etcd, retry
-from regent_etcd_restore import write_back
+from regent_jupyter.etcd.client import Client, private_etcd, retry
+from regent_jupyter.etcd.restore import write_back
 
 FOLDERS = (".regent", "snapshots")
 # When it was taken (UTC), etcd's revision, the id of the etcd cluster, and the code.

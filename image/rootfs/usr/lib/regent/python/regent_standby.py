@@ -5,7 +5,7 @@ address as well, which takes milliseconds. Only the daemon asks, over SSH; a Jup
 One line a connection, answered with one line as soon as everything is built, however early it came:
   look   "warm", or "serving"
   serve [ROSTER]  "serving", once the service address is open; else why it is not
-  roster ROSTER   "ok"; the JSON lists the containers in which kernels may run (regent_kernels/server/registry.py)
+  roster ROSTER   "ok"; the JSON lists the containers in which kernels may run (regent_jupyter/kernels/server/registry.py)
   reload "reloaded", once the token in the configuration file is the only valid one
   end    "ended": it ends with that word, and leaves kernels and terminals to their supervisor
 """
@@ -20,7 +20,7 @@ import sys
 from contextlib import suppress
 
 import regent_sessions
-from regent_kernels.user_python import USER_PYTHON
+from regent_jupyter.kernels.user_python import USER_PYTHON
 
 CONTROL = "/run/regent/jupyter/control"
 # Tells runit's finish script that it was asked to end.
@@ -74,28 +74,25 @@ def main():
     from tornado.netutil import bind_sockets
     from traitlets.config import Config
 
-    import regent_atomic
-    import regent_compat
-    import regent_lab_state
-    import regent_lease_proof
-    import regent_login
-    import regent_readiness
-    import regent_status
-    import regent_versions.handlers
-    from regent_acceptor import Acceptor
-    from regent_dashboards import handler as dashboards
+    from regent_jupyter.contents import staging
+    from regent_jupyter.server import compat, lab_state
+    from regent_jupyter.lease import proof
+    from regent_jupyter.server import login, readiness, status
+    from regent_jupyter.versions import handlers as versions_handlers
+    from regent_jupyter.server.acceptor import Acceptor
+    from regent_jupyter.dashboards import handler as dashboards
     from regent_jupyter.container import name_cache
     from regent_jupyter.data import routing as data_routing
     from regent_jupyter.logins import setup as logins
     from regent_jupyter.server import culling, export, hold, visibility, warm_up
     from regent_jupyter.jobs import handlers as jobs_handlers
     from regent_jupyter.reports import handlers as reports_handlers
-    from regent_kernels.server import setup
-    from regent_kernels.server.registry import registry
-    from regent_outputs import handlers as outputs_handlers
-    from regent_packages import lab, lab_page
-    from regent_packages.jupyter import find_config
-    from regent_server_extensions import DeferringServerApp
+    from regent_jupyter.kernels.server import setup
+    from regent_jupyter.kernels.server.registry import registry
+    from regent_jupyter.outputs import handlers as outputs_handlers
+    from regent_jupyter.packages import lab, lab_page
+    from regent_jupyter.packages.jupyter import find_config
+    from regent_jupyter.server.extensions import DeferringServerApp
 
     class ServerApp(DeferringServerApp):
         _is_serving = False
@@ -118,10 +115,10 @@ def main():
             self.io_loop.add_callback(self._stand_by)
 
         async def _stand_by(self):
-            regent_login.bind_cookies_to_token(self)
-            regent_versions.handlers.install(self)
-            regent_readiness.install(self)
-            regent_status.install(self)
+            login.bind_cookies_to_token(self)
+            versions_handlers.install(self)
+            readiness.install(self)
+            status.install(self)
             dashboards.install(self)
             export.install(self)
             setup.install(self)
@@ -156,9 +153,9 @@ def main():
             if order == "end":
                 end(asker)
             if order == "reload":
-                writer.write(b"reloaded\n" if regent_login.reload_token(self, self._http_server) else b"invalid configuration\n")
+                writer.write(b"reloaded\n" if login.reload_token(self, self._http_server) else b"invalid configuration\n")
             if order == "serve" and is_awaited(asker):
-                regent_login.reload_token(self, self._http_server)
+                login.reload_token(self, self._http_server)
                 if not self._is_serving:
                     self._http_server.hold_requests(name_cache.wait_s(), exempt_path=f"{self.base_url}api/me")
                 await registry.open(roster, self.root_dir)
@@ -180,12 +177,12 @@ def main():
                     self.log.error(why)
                     return why
                 self._is_serving = True
-                since = regent_lease_proof.now()
+                since = proof.now()
                 await self.activate_extensions()
-                regent_compat.install(self)
+                compat.install(self)
                 find_config()
-                self._acceptor = Acceptor(self._http_server, listeners, lambda: regent_lease_proof.read_proof(since))
-                regent_atomic.start_sweeping()
+                self._acceptor = Acceptor(self._http_server, listeners, lambda: proof.read_proof(since))
+                staging.start_sweeping()
                 contents = self.web_app.settings["contents_manager"]
                 visibility.install(contents)
                 data_routing.install(self)
@@ -196,7 +193,7 @@ def main():
                 self.io_loop.run_in_executor(None, lab_page.update_links)
             return "serving"
 
-    regent_lab_state.install()
+    lab_state.install()
     LabApp.serverapp_class = ServerApp
     LabApp.launch_instance()
 

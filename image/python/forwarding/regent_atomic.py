@@ -1,1 +1,0 @@
-from regent_jupyter.contents.staging import start_sweeping

@@ -1,1 +1,0 @@
-from regent_jupyter.server.compat import install

@@ -1,1 +1,0 @@
-from regent_jupyter.dashboards import handler

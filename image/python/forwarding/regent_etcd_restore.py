@@ -1,1 +1,0 @@
-from regent_jupyter.etcd.restore import write_back

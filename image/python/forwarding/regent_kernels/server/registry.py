@@ -1,1 +1,0 @@
-from regent_jupyter.kernels.server.registry import registry

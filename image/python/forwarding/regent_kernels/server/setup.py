@@ -1,1 +1,0 @@
-from regent_jupyter.kernels.server.setup import CONFIG, install, keep_spare_kernel

@@ -1,1 +1,0 @@
-from regent_jupyter.kernels.user_python import USER_PYTHON

@@ -1,1 +1,0 @@
-from regent_jupyter.server.lab_state import install

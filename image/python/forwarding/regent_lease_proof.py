@@ -1,1 +1,0 @@
-from regent_jupyter.lease.proof import now, read_proof

@@ -1,1 +1,0 @@
-from regent_jupyter.lease.publisher import LeaseSocket

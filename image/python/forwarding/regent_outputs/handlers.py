@@ -1,1 +1,0 @@
-from regent_jupyter.outputs.handlers import install

@@ -1,1 +1,0 @@
-from regent_jupyter.packages.jupyter import find_config, find_data

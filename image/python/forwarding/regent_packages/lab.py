@@ -1,1 +1,0 @@
-from regent_jupyter.packages.lab import install

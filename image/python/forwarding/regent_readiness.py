@@ -1,1 +1,0 @@
-from regent_jupyter.server.readiness import install

@@ -1,1 +1,0 @@
-from regent_jupyter.container.remount import load_ipython_extension

@@ -1,1 +1,0 @@
-from regent_jupyter.versions.handlers import install
