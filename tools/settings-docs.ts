@@ -80,9 +80,7 @@ See [regent.yaml](../regent.yaml) for an example, and [${schemaFile}](../${schem
 
 A value with two plausible readings, such as \`010\`, \`1.000\`, \`2GB\` or \`egress: []\`, gets a warning that names the one in use.
 
-A relative path in a file starts at the file's directory; in an option, a variable or a pipe, at the working directory. Earlier releases
-always used the working directory, and took \`~\` literally. A path that exists only by that rule still works, with a warning. If both
-exist, the new one is used, except for \`key-file\`: the cluster's secrets need the old key.
+A relative path in a file starts at the file's directory; in an option, a variable or a pipe, at the working directory.
 
 The file is UTF-8, or UTF-16 with a byte order mark. The limits are ${configLimits.fileKib} KiB per file and ${configLimits.valueLength} characters per value.
 

@@ -1,7 +1,7 @@
-/** Resolves the paths in settings. Earlier releases expanded nothing, and resolved every path against the working directory. */
+/** Resolves the paths in settings. */
 import { spawnSync } from 'node:child_process';
-import { existsSync, readFileSync, realpathSync, statSync } from 'node:fs';
-import { dirname, resolve } from 'node:path';
+import { existsSync } from 'node:fs';
+import { resolve } from 'node:path';
 import { UsageError } from '../domain/errors.ts';
 import { excerpt } from '../domain/settings/messages.ts';
 
@@ -9,15 +9,9 @@ export interface GivenPath {
   readonly flag: string;
   readonly place: string;
   readonly text: string;
-  /** The text as earlier releases read it. */
-  readonly formerText: string;
   /** Where a relative path starts. */
   readonly directory: string;
 }
-
-/** The path settings that existed in earlier releases. Only these fall back to the old resolution. */
-const releasedPaths =
-  /^(image|requirements|tls-(cert|key)|mesos-(secret-file|ca)|calico-bin|infra-etcd-(ca|cert|key|login)|key-file|socket)$/;
 
 /** Expands a leading `~`, `~user` or `$HOME`; `null` for an unknown user or any other variable. */
 export function expandHome(path: string, home: string | undefined): string | null {
@@ -36,49 +30,20 @@ function homeOf(user: string): string | undefined {
 
 /**
  * @returns an absolute path
- * @throws {UsageError} if the start of the path cannot be expanded
+ * @throws {UsageError} if the start of the path cannot be expanded, or if it would leave an existing key file behind
  */
-export function resolvePath(given: GivenPath, home: string | undefined, warn: (message: string) => void): string {
-  const { flag, place, text, directory } = given;
+export function resolvePath({ flag, place, text, directory }: GivenPath, home: string | undefined): string {
   const expanded = expandHome(text, home);
-  const current = expanded === null ? null : resolve(directory, expanded);
-  const former = findFormer(given, current);
-  const keepFormer = (path: string, advice: string): string => {
-    warn(`${place}: using "${path}", as earlier releases did. ${advice}`);
-    return path;
-  };
-  if (current === null) {
-    if (former !== undefined) return keepFormer(former, 'Give an absolute path.');
+  if (expanded === null)
     throw new UsageError(`${place}: cannot expand "${excerpt(text)}"`, {
       next: 'Give an absolute path. Only ~, $HOME and ~USER of an existing user are expanded.',
     });
-  }
-  if (former === undefined) return current;
-  if (!existsSync(current)) return keepFormer(former, `The path now means "${current}": move the file there, or give an absolute path.`);
-  if (isSame(former, current)) return current;
-  // The cluster's secrets are encrypted with the key that was in use before.
-  if (flag === 'key-file')
-    return keepFormer(former, `The path now means "${current}", which holds a different key. Give an absolute path.`);
-  warn(`${place}: using "${current}"; earlier releases used "${former}"`);
-  return current;
-}
-
-/** An existing path, other than `current`, that an earlier release used when it ran here or beside the configuration file. */
-function findFormer({ flag, formerText, directory }: GivenPath, current: string | null): string | undefined {
-  if (!releasedPaths.test(flag)) return undefined;
-  // A socket exists only while its daemon runs.
-  const byDirectory = flag === 'socket' && current !== null && !existsSync(dirname(current));
-  return [resolve(formerText), resolve(directory, formerText)].find(
-    (path) => path !== current && existsSync(byDirectory ? dirname(path) : path),
-  );
-}
-
-/** Whether two paths are one file, or copies of a small one such as a key. */
-function isSame(one: string, other: string): boolean {
-  try {
-    const areSmallFiles = [statSync(one), statSync(other)].every((stats) => stats.isFile() && stats.size < 2 ** 20);
-    return realpathSync(one) === realpathSync(other) || (areSmallFiles && readFileSync(one).equals(readFileSync(other)));
-  } catch {
-    return false;
-  }
+  const path = resolve(directory, expanded);
+  // A missing key file is created, and a new key cannot open the cluster's secrets.
+  const other = flag === 'key-file' && !existsSync(path) ? [resolve(text), resolve(directory, text)].find(existsSync) : undefined;
+  if (other !== undefined)
+    throw new UsageError(`${place}: "${path}" does not exist, but "${other}" does`, {
+      next: 'Move the key file there, or give an absolute path.',
+    });
+  return path;
 }

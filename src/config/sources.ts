@@ -86,13 +86,10 @@ export function sourcesOf(
       const isOverridden = sources.slice(index + 1).some((later) => later.values[flag] !== undefined);
       const text = typed === undefined ? undefined : canonicalText(spec, typed, place(flag));
       if (!isOverridden) for (const doubt of doubtsAbout(spec, entry?.source ?? typed, text, entry)) warn(`${place(flag)}: ${doubt}`);
-      if (text !== undefined && spec.mapPaths !== undefined)
-        return spec.mapPaths(text, (path) =>
-          resolvePath({ flag, place: place(flag), text: path, formerText: path, directory }, home, warn),
-        );
+      const resolve = (path: string): string => resolvePath({ flag, place: place(flag), text: path, directory }, home);
+      if (text !== undefined && spec.mapPaths !== undefined) return spec.mapPaths(text, resolve);
       if (text === undefined || text === '' || !(spec.isPath?.(text) ?? (imageIsPath && flag === 'image'))) return text;
-      const formerText = entry?.formerText ?? typed ?? text;
-      return resolvePath({ flag, place: place(flag), text, formerText, directory }, home, isOverridden ? () => undefined : warn);
+      return resolve(text);
     }),
   }));
 }

@@ -281,16 +281,9 @@ describe('a path', () => {
     assert.equal(fromFile('image: team/node').image, 'team/node');
   });
 
-  test('that exists only in the working directory is used with a warning, unless it is overridden', () => {
-    const old = write('work/ca.pem');
-    read({ config: file('mesos-ca: ca.pem'), mesosCa: '/ca.pem' });
-    assert.equal(warnings.length, 0);
-    assert.equal(fromFile('mesos-ca: ca.pem').mesosCa, old);
-    assert.match(warnings.join(), /key mesos-ca \(line 1\): using "\S+work\/ca.pem".*etc\/ca.pem/);
-    const current = write('etc/ca.pem');
-    assert.equal(fromFile('mesos-ca: ca.pem').mesosCa, current);
-    write('work/run/other');
-    assert.equal(fromFile('socket: run/d.sock').socket, join(root, 'work/run/d.sock'));
+  test('is not looked for in the working directory', () => {
+    write('work/ca.pem');
+    assert.equal(fromFile('mesos-ca: ca.pem').mesosCa, join(root, 'etc/ca.pem'));
   });
 
   for (const [text, current] of [
@@ -298,21 +291,17 @@ describe('a path', () => {
     ['$HOME/regent.key', 'home/regent.key'],
     ['regent.key', 'etc/regent.key'],
   ] as const)
-    test(`${text} keeps the key that an earlier release created, until that is moved`, () => {
+    test(`${text} is refused while the key is at the unexpanded path in the working directory`, () => {
       const old = join(root, 'work', text);
-      const { bytes } = ensureKeyFile(old);
-      for (const way of everyWay('key-file', text)) assert.deepEqual(ensureKeyFile(String(way())).bytes, bytes);
-      assert.match(warnings[0] ?? '', /earlier releases/);
-      ensureKeyFile(join(root, current));
-      assert.equal(fromFile(`key-file: ${text}`).keyFile, old);
-      assert.match(warnings.at(-1) ?? '', /different key/);
+      ensureKeyFile(old);
+      assertRefused(() => fromFile(`key-file: ${text}`), new RegExp(`${current}" does not exist, but "\\S+work/`));
       write(current, readFileSync(old));
       assert.equal(fromFile(`key-file: ${text}`).keyFile, join(root, current));
     });
 
-  test('finds a key in a literal ~ directory beside the file', () => {
-    const old = write('etc/~/regent.key');
-    assert.equal(fromFile('key-file: ~/regent.key').keyFile, old);
+  test('is refused while the key is in a literal ~ directory beside the file', () => {
+    write('etc/~/regent.key');
+    assertRefused(() => fromFile('key-file: ~/regent.key'), /etc\/~\/regent.key" does\n/);
   });
 });
 
