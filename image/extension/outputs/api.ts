@@ -28,11 +28,11 @@ export type Hint = {
   readonly previous?: number | null;
   /** The run that the cell showed before. */
   readonly replaces?: string;
-  /** The cell above the one that ran. Only `id` is used, but a supervisor of 0.4.0 requires all three fields, and `saved` and `earlier`. */
-  readonly after: { readonly id: string; readonly source: string; readonly ordinal: number } | null;
-  /** Release 0.4.0 sent the cell's earlier code in these two fields, instead of a checksum in `previous`. */
-  readonly saved: { readonly source: string } | null;
-  readonly earlier: string[];
+  /** The cell above the one that ran. */
+  readonly after: { readonly id: string } | null;
+  /** Journals of 0.4.0 have the cell's earlier code in these two fields, instead of a checksum in `previous`. */
+  readonly saved?: { readonly source: string } | null;
+  readonly earlier?: string[];
 };
 
 export interface Prompt {
@@ -85,7 +85,7 @@ export interface FileState {
   readonly lineage: Lineage | null;
   /** For each run that has output in the file: the index of its cell, and the revision of that output. */
   readonly placed: Readonly<Record<string, Position>>;
-  /** The value for `Hint.base`. A server of 0.4.0 sends none. */
+  /** The value for `Hint.base`. */
   readonly base?: string;
 }
 

@@ -299,9 +299,7 @@ export class NotebookRuns {
       index,
       previous: saved === undefined ? null : checksum(saved),
       ...(replaces !== undefined && { replaces }),
-      after: above === undefined ? null : { id: above, source: '', ordinal: 0 },
-      saved: null,
-      earlier: [],
+      after: above === undefined ? null : { id: above },
     };
   }
 

@@ -114,7 +114,7 @@ export const jobLimits = {
   parameterCharacters: 8_192,
   allParameterCharacters: 1_000_000,
   reasonCharacters: 300,
-  /** A run's own, each as long as a reason. 0.7.0 accepts no more in the stored field. */
+  /** A run's own, each as long as a reason. */
   warnings: 3,
   /** The warnings beyond that, in all runs of a job. */
   moreWarnings: 100,

@@ -81,7 +81,7 @@ export class Ledger {
     const isFull = number % fullCommitEvery === 1;
     const unchanged = new Set(before.jobs);
     const byId = new Map(this.#jobs.map((job) => [job.id, job]));
-    const jobs = this.#jobs.flatMap((job) => (isFull || !unchanged.has(job) ? { ...job, runs: job.runs.map(withSplitWarnings) } : []));
+    const jobs = this.#jobs.filter((job) => isFull || !unchanged.has(job));
     const removed = before.jobs.flatMap(({ id }) => (byId.has(id) ? [] : id));
     const expired = before.jobs.flatMap((job) => {
       const after = byId.get(job.id);
@@ -95,13 +95,8 @@ export class Ledger {
   }
 }
 
-/** A run as it is stored. 0.7.0 rejects a longer list of `warnings`, but ignores an unknown field. */
+/** A run as it is stored. 0.8.0 split its warnings into two fields. */
 type StoredRun = JobRun & { readonly moreWarnings?: readonly string[] };
-
-function withSplitWarnings(run: JobRun): StoredRun {
-  if (run.warnings === undefined || run.warnings.length <= jobLimits.warnings) return run;
-  return { ...run, warnings: run.warnings.slice(0, jobLimits.warnings), moreWarnings: run.warnings.slice(jobLimits.warnings) };
-}
 
 const withJoinedWarnings = (run: StoredRun | null): unknown =>
   run?.moreWarnings === undefined ? run : { ...run, warnings: [run.warnings, run.moreWarnings].flat() };

@@ -333,7 +333,7 @@ test('a retried loss is notified only if the job did not retry failures at that 
   }
 });
 
-test("refused recipients do not displace a run's own warnings, and 0.7.0 reads those first", () => {
+test("refused recipients do not displace a run's own warnings, and the two stored fields of 0.8.0 are joined", () => {
   const mailTo = Array.from({ length: jobLimits.recipients }, (_, k) => `${k}@example.org`);
   const refusals = mailTo.map((to) => `the report was not mailed to ${to}: 550`);
   const own = ['a thread failed', 'a task failed', 'a command failed'];
@@ -345,7 +345,8 @@ test("refused recipients do not displace a run's own warnings, and 0.7.0 reads t
   }
   const warnings = scene.job.runs.map((run) => run.warnings);
   assert.deepEqual([warnings[9], warnings[0]], [[...own, ...refusals], own]);
-  assert.deepEqual(scene.ledger.appendTo(scene.before).commit.jobs[0]?.runs[9]?.warnings, own);
+  const split = { ...scene.job.runs[9], warnings: own, moreWarnings: refusals };
+  assert.deepEqual(parseJob({ ...scene.job, runs: [split] }).runs[0]?.warnings, warnings[9]);
 });
 
 const retrying = { schedule: null, retries: 2, failureRetries: 2, retryDelayMs: 0 };

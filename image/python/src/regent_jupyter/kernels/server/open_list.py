@@ -1,6 +1,6 @@
 """
 The list of open kernels and terminals on the share. It restores those whose container is gone; for the others, the supervisors have the
-current record. `sessions` and `terminals` are the format of earlier releases, which reads and writes only these.
+current record. The first format has `sessions` and `terminals` instead of `processes`, and is only read.
 """
 
 import asyncio
@@ -64,9 +64,7 @@ async def read(root: str) -> list[Json]:
 
 
 def _text(records: list[Json]) -> str:
-    sessions = [[*session, record["id"], record["name"]] for record in records for session in record.get("sessions", [])]
-    terminals = [record["name"] for record in records if record["kind"] == "terminal"]
-    return json.dumps({"sessions": sessions, "terminals": terminals, "processes": records})
+    return json.dumps({"processes": records})
 
 
 def _stored_text() -> str:
