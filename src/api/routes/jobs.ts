@@ -59,7 +59,6 @@ const recentRun = s.object<RecentRun>({
 const warnings = s.array(s.string());
 const nextTimesMs = s.array(s.integer());
 
-/** A daemon of 0.5.0 omits the optional fields. */
 export interface DescribedJob extends Job {
   readonly description: string;
   readonly isFailing?: boolean;
@@ -81,11 +80,11 @@ const job = s.object<DescribedJob>({
   nextMs: s.nullable(s.integer()),
   runs: s.described(s.array(run), 'Oldest first'),
   throughMs: s.optional(s.integer('No time up to this one becomes due again')),
-  rulesVersion: s.optional(s.described(s.oneOf(currentRules), 'Absent while the job follows the rules of 0.5.0')),
+  rulesVersion: s.optional(s.described(s.oneOf(currentRules), 'Absent in a job that 0.5.0 stored, until it is edited')),
   failsOnErrorOutput: s.optional(s.described(s.oneOf(true), 'Has no effect. Absent in a job that 0.6.0 or earlier stored')),
   isFailing: s.optional(s.boolean()),
   reportUrl: s.optional(s.string('Shows the newest successful report')),
-  warnings: s.optional(s.described(warnings, 'Due times that the job passes over, or that an edit would change in a job of 0.5.0')),
+  warnings: s.optional(s.described(warnings, 'Due times that the job passes over')),
   recent: s.optional(s.described(s.array(recentRun), 'The last ten runs, oldest first')),
 });
 

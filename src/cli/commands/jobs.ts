@@ -171,9 +171,9 @@ function jobText(job: DescribedJob): string {
   return `${settings}\n\n${rows.length === 0 ? 'No runs.' : table([['RUN', 'DUE', 'STATUS', 'TOOK', 'RESULT', 'REASON'], ...rows])}`;
 }
 
-/** Returns how an edit would change the types in a job that 0.5.0 stored. A daemon of that release cannot tell. */
+/** Returns the parameters whose types have changed since 0.5.0 stored the job. */
 async function typeWarningsOf(api: ApiClient, job: DescribedJob): Promise<readonly string[]> {
-  if (job.rulesVersion !== undefined || job.warnings === undefined || Object.keys(job.parameters).length === 0) return [];
+  if (job.rulesVersion !== undefined || Object.keys(job.parameters).length === 0) return [];
   return api.call(jobRoutes.check, { job: job.name }).then(
     ({ warnings }) => warnings,
     (error: unknown) => [`cannot check the parameters: ${errorMessageOf(error)}`],

@@ -10,7 +10,7 @@ import type { Job, JobDefinition } from '../../domain/jobs/job.ts';
 import type { Ledger } from '../../domain/jobs/ledger.ts';
 import { refuse, withChanges, type JobChanges } from '../../domain/jobs/requests.ts';
 import { describeSchedule } from '../../domain/jobs/schedule-words.ts';
-import { needsBothDays, nextDueMs, type Schedule } from '../../domain/jobs/schedule.ts';
+import { nextDueMs, type Schedule } from '../../domain/jobs/schedule.ts';
 import type { Node } from '../../ports/node-shell.ts';
 import { clockWarnings } from './clock-warnings.ts';
 import { defaultNameOf, notebookOf, pastDueMs, recipientsOf, scheduleOf } from './definition.ts';
@@ -31,14 +31,13 @@ interface ClusterFacts {
 
 const askTimeoutMs = 25_000;
 const recentRuns = 10;
-const olderContainers = 'until the upgrade has replaced the containers, parameters get their types by the rules of 0.5.0';
 const onCluster = { next: 'The path is relative to /shared/notebooks on the cluster.' };
 
 const idOf = (requestId: string = randomUUID()): string => validated({ requestId }, { requestId: idRule }, refuse).requestId as string;
 
 const listOf = (value: unknown): readonly unknown[] => (Array.isArray(value) ? value.slice(0, 200) : []);
 const textOf = (value: unknown): string => (typeof value === 'string' ? lineOf(value) : '');
-const untilEdited = (difference: string): string => `${difference}. The job keeps the old rules until it is edited`;
+const untilEdited = (difference: string): string => `${difference}. If that changes its value, runs fail until the job is edited`;
 
 /** An open panel lists all jobs every few seconds, and few of them change in between. */
 const descriptions = new WeakMap<Job, string>();
@@ -47,14 +46,6 @@ function descriptionOf(job: Job): string {
   const description = descriptions.get(job) ?? describeSchedule(job);
   descriptions.set(job, description);
   return description;
-}
-
-/** Describes how the current rules would change the due times of a job that 0.5.0 stored. */
-function scheduleDifferences(job: Job): readonly string[] {
-  const current = { ...job, rulesVersion: currentRules } as const;
-  if (needsBothDays(job) === needsBothDays(current)) return [];
-  const [before, after] = [job, current].map(describeSchedule);
-  return before === after ? [] : [`"${job.schedule}" means "${before}" by the rules of 0.5.0, but "${after}" by the current ones`];
 }
 
 function requireRemovable(job: Job, changes: JobChanges['parameters'] = {}): void {
@@ -79,7 +70,7 @@ export function createJobActions(scheduler: Scheduler, askJobs: AskJobs, nodes: 
     description: descriptionOf(job),
     isFailing: isFailing(job),
     reportUrl: URL.parse(reportPathOf(job), cluster.url)?.href ?? reportPathOf(job),
-    warnings: [...clockWarnings(job, Date.now()), ...scheduleDifferences(job).map(untilEdited)],
+    warnings: clockWarnings(job, Date.now()),
     recent: job.runs.slice(-recentRuns).map(({ number, status, startedMs, endedMs }) => ({ number, status, startedMs, endedMs })),
   });
 
@@ -105,9 +96,8 @@ export function createJobActions(scheduler: Scheduler, askJobs: AskJobs, nodes: 
       parameters: declared,
     } = await ask({ op: 'check', order: { notebook, parameters, rulesVersion } });
     if (typeof error === 'string') throw new UsageError(lineOf(error), error.startsWith('cannot read') ? onCluster : {});
-    const isOlder = declared === undefined && Object.keys(parameters).length > 0;
     return {
-      warnings: [...listOf(warnings).map(textOf), ...(isOlder ? [olderContainers] : [])],
+      warnings: listOf(warnings).map(textOf),
       differences: listOf(differences).map(textOf),
       parameters: listOf(declared)
         .map(fieldsOf)
@@ -131,7 +121,7 @@ export function createJobActions(scheduler: Scheduler, askJobs: AskJobs, nodes: 
       const mailTo = input.mailTo && (await recipientsOf(input.mailTo, [], cluster.notify));
       const given = { ...jobDefaults, name: defaultNameOf(notebook), timezone: cluster.timezone, parameters: {}, owner: null, ...input };
       const definition = validated<JobDefinition>(
-        { ...given, notebook, mailTo, ...scheduleOf(given), failsOnErrorOutput: true },
+        { ...given, notebook, mailTo, ...scheduleOf(given), rulesVersion: currentRules, failsOnErrorOutput: true },
         definitionRules,
         refuse,
       );
@@ -158,10 +148,7 @@ export function createJobActions(scheduler: Scheduler, askJobs: AskJobs, nodes: 
       const needsCheck = changesTypes || after.notebook !== before.notebook || Object.keys(input.parameters ?? {}).length > 0;
       const checked = needsCheck ? await check(after) : { warnings: [], differences: [] };
       const job = jobIn(await scheduler.submit({ kind: 'edit', id: idOf(), jobId: before.id, definition: changes }), after.name);
-      const differences = [
-        ...(schedule === before.schedule ? scheduleDifferences(before) : []),
-        ...(changesTypes ? checked.differences : []),
-      ];
+      const differences = changesTypes ? checked.differences : [];
       const deleted = before.runs.filter(({ number, result }) => result !== null && !job.runs.some((run) => run.number === number)).length;
       const warnings = [
         ...(job.keep < before.keep && deleted > 0 ? [`older results deleted: ${deleted}`] : []),

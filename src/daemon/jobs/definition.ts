@@ -2,7 +2,7 @@
 import { posix } from 'node:path';
 import { noReportDomains, readNotifyConfig } from '../../adapters/notify/destinations.ts';
 import { UsageError } from '../../domain/errors.ts';
-import { currentRules, definitionRules, formatInstant, validated } from '../../domain/jobs/job.ts';
+import { definitionRules, formatInstant, validated } from '../../domain/jobs/job.ts';
 import { refuse } from '../../domain/jobs/requests.ts';
 import { checkSchedule, nextDueMs, zoneNamed, type Schedule } from '../../domain/jobs/schedule.ts';
 import { fromJupyterRoot } from '../../domain/mesos/task-info.ts';
@@ -31,11 +31,11 @@ export function defaultNameOf(notebook: string): string {
   return Array.from(name).slice(0, 60).join('') || 'job';
 }
 
-/** Returns the schedule in its stored form, under the current rules. */
+/** Returns the schedule in its stored form. */
 export function scheduleOf(given: { readonly schedule?: string | null; readonly timezone: string }): Schedule {
   const schedule = given.schedule?.trim().replaceAll(/\s+/g, ' ') ?? null;
   if (schedule === '') throw new UsageError('the schedule is empty');
-  const stored = { schedule, timezone: zoneNamed(given.timezone), rulesVersion: currentRules } as const;
+  const stored = { schedule, timezone: zoneNamed(given.timezone) };
   validated(stored, { schedule: definitionRules.schedule, timezone: definitionRules.timezone }, refuse);
   checkSchedule(stored);
   if (schedule !== null && nextDueMs(stored, Date.now()) === null) throw new UsageError(`the schedule "${schedule}" is never due`);

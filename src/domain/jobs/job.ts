@@ -31,9 +31,9 @@ export interface JobDefinition {
   /** The number of results to keep. As many records of ad hoc runs and of runs that did not start are kept. */
   readonly keep: number;
   readonly owner: string | null;
-  /** Absent in a job that 0.5.0 stored, which keeps the rules of that release until it is edited. */
+  /** Absent in a job that 0.5.0 stored, until it is edited. Its runs fail if a parameter's value differs by the rules of that release. */
   readonly rulesVersion?: typeof currentRules;
-  /** Only containers of 0.7.0 and 0.8.0 read it, during an upgrade or after a rollback. Absent in a job that 0.6.0 stored. */
+  /** Only containers of 0.8.0 read it, during an upgrade or after a rollback. Absent in a job that 0.6.0 stored. */
   readonly failsOnErrorOutput?: true;
 }
 

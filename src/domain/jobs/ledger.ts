@@ -101,6 +101,17 @@ type StoredRun = JobRun & { readonly moreWarnings?: readonly string[] };
 const withJoinedWarnings = (run: StoredRun | null): unknown =>
   run?.moreWarnings === undefined ? run : { ...run, warnings: [run.warnings, run.moreWarnings].flat() };
 
+/**
+ * Rewrites the schedule of a job without `rulesVersion` so that its times stay the same. In such a job, a day field that starts with a step
+ * did not make both day fields necessary, and a range has that meaning now.
+ */
+export function migratedSchedule({ schedule, rulesVersion }: Pick<Job, 'schedule' | 'rulesVersion'>): string | null {
+  if (schedule === null || rulesVersion !== undefined) return schedule;
+  const [minute, hour, date = '*', month, weekday = '*'] = schedule.split(' ');
+  if ([date, weekday].some((field) => /^\*(?!\/)/.test(field))) return schedule;
+  return [minute, hour, date.replace(/^\*/, '1-31'), month, weekday.replace(/^\*/, '0-6')].join(' ');
+}
+
 export const damagedLedger = (why: string): RegentError =>
   new RegentError('REGENT_JOBS_DAMAGED', `the ledger of the jobs is damaged: ${why}`, {
     next: 'No job runs. Restore a backup, or move /shared/.jupyter/jobs away and add the jobs again.',
@@ -121,7 +132,7 @@ export function parseJob(value: unknown): Job {
   } catch (error) {
     throw damagedLedger(errorMessageOf(error));
   }
-  return { ...job, runs: job.runs.map((run) => validated(withJoinedWarnings(run), runRules, fail)) };
+  return { ...job, schedule: migratedSchedule(job), runs: job.runs.map((run) => validated(withJoinedWarnings(run), runRules, fail)) };
 }
 
 /** Why these jobs are too many; `null` if they are not. */

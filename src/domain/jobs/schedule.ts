@@ -7,7 +7,7 @@ import { UsageError, errorMessageOf } from '../errors.ts';
 import { instantOf, periodAt, zoneName } from '../time-zone.ts';
 import type { JobDefinition } from './job.ts';
 
-export type Schedule = Pick<JobDefinition, 'schedule' | 'timezone' | 'rulesVersion'>;
+export type Schedule = Pick<JobDefinition, 'schedule' | 'timezone'>;
 
 const nicknames = new Map([
   ['@hourly', '0 * * * *'],
@@ -22,10 +22,10 @@ const example = { next: 'Give minute, hour, day of month, month and day of week,
 
 export const patternOf = (schedule: string): string => nicknames.get(schedule.toLowerCase()) ?? schedule;
 
-/** Whether a day must match both day fields instead of either. In Vixie cron it must if one starts with `*`; 0.5.0 excepted steps. */
-export function needsBothDays({ schedule, rulesVersion }: Schedule): boolean {
+/** Whether a day must match both day fields instead of either. In Vixie cron it must if one starts with `*`. */
+export function needsBothDays({ schedule }: Schedule): boolean {
   const [, , date = '', , weekday = ''] = patternOf(schedule ?? '').split(' ');
-  return [date, weekday].some((field) => field.startsWith('*') && (rulesVersion !== undefined || field[1] !== '/'));
+  return [date, weekday].some((field) => field.startsWith('*'));
 }
 
 const cronOf = (schedule: string, domAndDow = false): Cron => new Cron(patternOf(schedule), { utcOffset: 0, mode: '5-part', domAndDow });

@@ -10,7 +10,7 @@ export interface JobsStatus {
   readonly running: number;
   /** Jobs whose latest run failed, was lost or was missed. */
   readonly failing: number;
-  /** The first few of them. Absent in 0.5.0. */
+  /** The first few of them. */
   readonly failingNames?: readonly string[];
   /** The latest such run of any job, even if a later one has succeeded. */
   readonly lastProblem: { readonly job: string; readonly run: JobRun } | null;

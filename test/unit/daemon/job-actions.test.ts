@@ -216,7 +216,7 @@ test('the jobs of 0.5.0 keep their times, history and results, before and after 
   }
 });
 
-test('a job of 0.5.0 follows its rules until it is edited, with a warning where they differ', async () => {
+test('a job of 0.5.0 keeps its days, and has a warning about changed types until it is edited', async () => {
   const stored = { ...fixture('cluster-0.5.0/jobs.json')[0], schedule: '0 6 */1 * 1', nextMs: startMs + 360 * minute, runs: [] };
   const { actions, at, commands } = start({ stored: [stored], checked: { parameters: [], differences: ['"send" differs'] } });
   const named = { job: 'report' };
@@ -224,11 +224,11 @@ test('a job of 0.5.0 follows its rules until it is edited, with a warning where 
   await actions.pause(named);
   const { job } = await actions.resume(named);
   assert.deepEqual([formatInstant(job.nextMs ?? 0), job.description], ['2026-01-02T06:00:00Z', 'At 06:00, every day (UTC)']);
-  assert.match(job.warnings?.join() ?? '', /every day.*Monday.*until it is edited/);
-  assert.match((await actions.check(named)).warnings.join(), /"send" differs.*until it is edited/);
+  assert.deepEqual([job.schedule, job.warnings], ['0 6 1-31/1 * 1', []]);
+  assert.match((await actions.check(named)).warnings.join(), /"send" differs.*until the job is edited/);
 
   const edited = await actions.edit(named);
-  assert.deepEqual([daysOf(edited), edited.warnings.length, edited.job.warnings], [['01-05', '01-12', '01-19'], 2, []]);
+  assert.deepEqual([daysOf(edited), edited.warnings.length, edited.job.warnings], [['01-02', '01-03', '01-04'], 1, []]);
   assert.deepEqual((await actions.check(named)).warnings, []);
   assert.partialDeepStrictEqual(commands, [{ rulesVersion: undefined }, { rulesVersion: 2 }, { rulesVersion: 2 }]);
 });

@@ -112,18 +112,15 @@ def test_a_value_that_does_not_fit_the_annotation_is_refused(kind, text):
         injected(f"x: {kind} = None", x=text)
 
 
-def test_a_job_of_0_5_0_keeps_its_types_and_nothing_is_run_to_find_the_differences(tmp_path):
+def test_nothing_is_run_to_find_the_differences_from_the_types_of_0_5_0(tmp_path):
     notebook = notebook_of(f"a = 1\nb: bool | None = None\nc = 24 * 7\nd = ''\ne: str = 1\nf = open({str(tmp_path / 'ran')!r}, 'w')")
     given = {"a": "5", "b": "false", "c": "5", "d": "007", "e": "5", "f": "5"}
-    inject(notebook, given, "python", tmp_path, is_legacy=True)
-    assert notebook.cells[1].source == "# Parameters\na = 5\nb = 'false'\nc = '5'\nd = '007'\ne = 5\nf = '5'"
     described = describe(notebook, given)
     assert [difference.split('"')[1] for difference in described["differences"]] == ["b", "c", "e", "f"]
     assert described["parameters"][2] == {"name": "c", "expected": "a number", "default": "24 * 7"}
     assert not (tmp_path / "ran").exists()
 
 
-@pytest.mark.parametrize("is_legacy", [False, True])
 @pytest.mark.parametrize(
     ("cells", "why"),
     [
@@ -144,10 +141,10 @@ def test_a_job_of_0_5_0_keeps_its_types_and_nothing_is_run_to_find_the_differenc
         ([None, "%run other.py", "!ls regions"], "does not read it"),
     ],
 )
-def test_a_parameter_that_cannot_take_effect_is_refused(tmp_path, cells, why, is_legacy):
+def test_a_parameter_that_cannot_take_effect_is_refused(tmp_path, cells, why):
     (tmp_path / "other.py").write_text("print(1)")
     with pytest.raises(JobError, match='"region" would have no effect') as refusal:
-        inject(notebook_of(*cells), {"region": "north"}, "python", tmp_path, is_legacy)
+        inject(notebook_of(*cells), {"region": "north"}, "python", tmp_path)
     assert why in str(refusal.value)
 
 

@@ -102,11 +102,16 @@ def test_a_computed_default_gives_its_type_during_the_run(run):
 
 
 @pytest.mark.slow
-def test_a_job_of_0_5_0_keeps_its_types_and_logs_where_they_would_change(run):
-    assert run(COMPUTED, "print([n, type, day, x])", parameters=GIVEN)["status"] == "succeeded"
-    *warnings, values = files.read_log("k", 0)["text"].splitlines()
-    assert [warning.split('"')[1] for warning in warnings] == ["n", "type", "day"]
-    assert values == "['5', 'false', '2026-01-02', '7']"
+def test_a_job_of_0_5_0_fails_before_its_work_if_a_value_would_change(run, root):
+    outcome = run(COMPUTED, "open('ran', 'w')", parameters=GIVEN)
+    assert outcome["reason"].startswith('cell 1: the parameter "n" is text by the rules of 0.5.0, but a number')
+    assert not (root / "a/ran").exists()
+
+
+@pytest.mark.slow
+def test_a_job_of_0_5_0_runs_if_its_values_stay_the_same(run):
+    assert run("n = 1; name = 'a'.upper()", "print([n, name])", parameters={"n": "5", "name": "007"})["status"] == "succeeded"
+    assert files.read_log("k", 0)["text"] == "[5, '007']\n"
 
 
 @pytest.mark.slow

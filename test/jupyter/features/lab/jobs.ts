@@ -214,7 +214,6 @@ export function jobCases(current: () => World): void {
 
     await page.getByLabel('Filter jobs').fill('WEEK');
     await rows.click();
-    await page.getByText(/every day.* by the rules of 0.5.0, but .*Monday/).waitFor();
     await page.getByText('the parameter "days" is text by the rules of 0.5.0').waitFor();
   });
 

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Cron } from 'croner';
 import { formatInstant } from '../../../../src/domain/jobs/job.ts';
+import { migratedSchedule } from '../../../../src/domain/jobs/ledger.ts';
 import { describeSchedule } from '../../../../src/domain/jobs/schedule-words.ts';
 import { checkSchedule, lastDueMs, nextDueMs } from '../../../../src/domain/jobs/schedule.ts';
 
@@ -73,11 +74,13 @@ test('the days are those of Vixie cron, and a job of 0.5.0 keeps those of that r
       const job = { schedule: `0 0 ${date} * ${weekday}`, timezone: 'UTC' };
       const needed = date.startsWith('*') || weekday.startsWith('*') ? 2 : 1;
       const due = days.filter((day) => Number(hasDate(day.getUTCDate())) + Number(hasWeekday(day.getUTCDay())) >= needed);
-      const current = { ...job, rulesVersion: 2 } as const;
-      assert.equal(describeSchedule(current).includes('every day'), due.length === days.length, job.schedule);
+      const migrated = { ...job, schedule: migratedSchedule(job) };
+      assert.equal(migratedSchedule(migrated), migrated.schedule);
+      assert.equal(migratedSchedule({ ...job, rulesVersion: 2 }), job.schedule);
+      assert.equal(describeSchedule(job).includes('every day'), due.length === days.length, job.schedule);
       for (const from of days.slice(0, 8)) {
-        assert.equal(nextDueMs(current, +from), due.find((day) => day > from)?.getTime(), job.schedule);
-        assert.equal(nextDueMs(job, +from), new Cron(job.schedule, { utcOffset: 0 }).nextRun(from)?.getTime(), job.schedule);
+        assert.equal(nextDueMs(job, +from), due.find((day) => day > from)?.getTime(), job.schedule);
+        assert.equal(nextDueMs(migrated, +from), new Cron(job.schedule, { utcOffset: 0 }).nextRun(from)?.getTime(), job.schedule);
       }
     }
 });
@@ -99,6 +102,5 @@ test('the words state exactly the times that match', () => {
     '*/15 9-17 * * *': 'Every 15 minutes from 09:00 to 17:45, every day',
     '0-10 8,20 * * *': 'At minutes 0 through 10 of hours 8 and 20, every day',
   };
-  for (const [schedule, words] of Object.entries(cases))
-    assert.equal(describeSchedule({ schedule, timezone: 'UTC', rulesVersion: 2 }), `${words} (UTC)`);
+  for (const [schedule, words] of Object.entries(cases)) assert.equal(describeSchedule({ schedule, timezone: 'UTC' }), `${words} (UTC)`);
 });

@@ -2,7 +2,9 @@
 Injects parameters as papermill does: in a new cell after the one that is tagged `parameters`. Values are data, never code.
 
 A value's type is that of its annotation, or else that of its default. `inject` uses what the cell's syntax shows. During a run, `resolve`
-asks the kernel for the type of each default, which may be computed. A legacy job, stored by 0.5.0 and not edited since, keeps its types.
+asks the kernel for the type of each default, which may be computed.
+
+A job that 0.5.0 stored has no `rulesVersion` until it is edited. Its run fails if a value differs from the one that it had then.
 """
 
 import ast
@@ -28,10 +30,6 @@ type Declarations = dict[str, Declaration]
 
 class JobError(Exception):
     """The message is for the user."""
-
-
-def is_legacy_order(order: Json) -> bool:
-    return "rulesVersion" not in order
 
 
 def _index_of(notebook: NotebookNode, tag: str) -> int | None:
@@ -122,7 +120,7 @@ def _differences(notebook: NotebookNode, parameters: dict[str, str], declared: D
     return differences
 
 
-def inject(notebook: NotebookNode, parameters: dict[str, str], language: str, folder: Path, is_legacy: bool = False) -> list[str]:
+def inject(notebook: NotebookNode, parameters: dict[str, str], language: str, folder: Path) -> list[str]:
     """Inserts the cell with the values, and returns warnings. Raises JobError if a parameter is invalid or would have no effect."""
     if not parameters:
         return []
@@ -132,7 +130,7 @@ def inject(notebook: NotebookNode, parameters: dict[str, str], language: str, fo
         raise JobError(f'"{invalid[0]}" is not a valid name for a parameter')
     if (earlier := _index_of(notebook, INJECTED)) is not None:
         del notebook.cells[earlier]
-    declared = _legacy_declarations(notebook) if is_legacy else declarations_in(_tagged_source(notebook))
+    declared = declarations_in(_tagged_source(notebook))
     cell = v4.new_code_cell(_cell_source(parameters, declared), metadata={"tags": [INJECTED]})
     if notebook.nbformat_minor < 5:
         del cell["id"]
@@ -166,7 +164,7 @@ async def resolve(client: Any, cell: NotebookNode, order: Json) -> list[str]:
         if kind or name in declared:
             declaration = declared.get(name, Declaration())
             declared[name] = replace(declaration, kind=kind or declaration.kind or "None")
-    if is_legacy_order(order):
-        return [f"{each}. The job keeps the old rules until it is edited" for each in _differences(client.nb, parameters, declared)]
+    if "rulesVersion" not in order and (differences := _differences(client.nb, parameters, declared)):
+        raise JobError(f"{differences[0]}. Check the notebook, then edit the job to accept the current rules")
     cell.source = _cell_source(parameters, declared)
     return _warnings(client.nb, parameters, declared)

@@ -45,7 +45,7 @@ from .ending import (
     with_note,
 )
 from .files import Json
-from .parameters import JobError, describe, inject, is_legacy_order, resolve
+from .parameters import JobError, describe, inject, resolve
 
 PR_SET_PDEATHSIG, PR_SET_CHILD_SUBREAPER = 1, 36
 SAVE_EVERY_S = 2
@@ -79,7 +79,7 @@ def prepare(order: Json) -> tuple[NotebookNode, str, list[str]]:
     except NoSuchKernel as error:
         raise JobError(f'the kernel "{kernel}" is not installed') from error
     folder = (notebook_root() / order["notebook"]).parent
-    return notebook, kernel, inject(notebook, order["parameters"], language, folder, is_legacy_order(order))
+    return notebook, kernel, inject(notebook, order["parameters"], language, folder)
 
 
 def _load_converter() -> None:
