@@ -7,9 +7,7 @@ cd /etc/regent
 read -r key
 # etcd.env appears only after the data is in place, because a health check starts any etcd that has one.
 cat > etcd.env.new
-# Images of earlier releases lack this program and start empty.
-seed=/usr/lib/regent/seed-etcd
-if [ $# -gt 0 ] && [ -x $seed ]; then echo "$key" | $seed "$1"; fi
+if [ $# -gt 0 ]; then echo "$key" | /usr/lib/regent/seed-etcd "$1"; fi
 if cmp -s etcd.env.new etcd.env && [[ $(sv status etcd) == run:* ]]; then exit 0; fi
 # Only at the first start is the member list current.
 if [ ! -e etcd.env ] && [ -L /var/lib/etcd ]; then /usr/lib/regent/forget-dead-members >&2; fi

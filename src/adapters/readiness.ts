@@ -37,7 +37,7 @@ async function probe(address: string, isSecure: boolean, signal: AbortSignal): P
     return { status: response.statusCode, body: await text(response) };
   };
   try {
-    // Check the health route first: a gateway of an earlier release has no readiness route, and forwards that request to Jupyter.
+    // The health route tells a closed route from a server that is no gateway.
     const { state } = JSON.parse((await ask('/.regent/health')).body) as { readonly state?: unknown };
     if (state !== 'open') return unready(state === 'closed' ? 'no_route' : 'gateway_unreachable');
     const { status, body } = await ask(readinessPath);

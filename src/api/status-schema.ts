@@ -34,7 +34,7 @@ const containerSchema = s.object<ContainerStatus>({
   kernels: s.optional(
     s.described(
       s.array(s.object<Kernel>({ id: s.string(), notebook: s.nullable(s.string()), busy: s.boolean('Whether a cell is executing') })),
-      'Absent while unknown, and for an image of an earlier release',
+      'Absent while unknown',
     ),
   ),
 });
@@ -68,7 +68,7 @@ export const statusSchema = s.object<ClusterStatus>({
   waitingFor: messages('Why the cluster is not healthy'),
   standby: s.optional(
     s.described(
-      s.object<Standby>({ activeHost: s.nullable(s.string('Null for a daemon of 0.7.0 or earlier')), activePid: s.integer() }),
+      s.object<Standby>({ activeHost: s.nullable(s.string('Null if it is unknown')), activePid: s.integer() }),
       'Present while another daemon is active; the other fields then say nothing about the cluster',
     ),
   ),

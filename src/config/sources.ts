@@ -28,7 +28,7 @@ interface RawSource extends SettingSource {
 interface SourceOptions {
   /** `image` is an archive for a local cluster, and a name otherwise. */
   readonly imageIsPath?: boolean;
-  /** Regent wrote the file, perhaps in an earlier release, so its retired settings are dropped. */
+  /** Regent wrote the file, so its retired settings are dropped. */
   readonly isGenerated?: boolean;
   /** Reports a warning. Default: standard error, once per message. */
   readonly warn?: (message: string) => void;

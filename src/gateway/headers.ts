@@ -13,7 +13,7 @@ const indispensable = new Set(['host', 'content-length']);
 const isProxyHeader = (name: string): boolean =>
   name.startsWith('x-forwarded-') || name === 'forwarded' || name === 'x-real-ip' || name === 'x-scheme';
 
-/** Only a gateway may set this header. Its prefix makes the gateways of earlier releases strip it too. */
+/** Only a gateway may set this header. */
 export const identityHeader = 'x-forwarded-regent-identity';
 
 /** What Jupyter gets of a request while logins are on. */

@@ -103,7 +103,7 @@ async function probeFiles(request: (path: string, init?: RequestInit) => Promise
   await purgeHistory(request, file);
 }
 
-/** Keeps a probe's file out of the user's deleted files. The status is ignored, because earlier releases lack the route. */
+/** Keeps a probe's file out of the user's deleted files. The status is ignored, because versions expire. */
 async function purgeHistory(request: (path: string, init?: RequestInit) => Promise<Response>, file: string): Promise<void> {
   const response = await request(`/api/regent/versions?path=${encodeURIComponent(file)}`, { method: 'DELETE' });
   await response.body?.cancel();

@@ -38,7 +38,6 @@ export interface Job {
   readonly isPaused: boolean;
   readonly nextMs: number | null;
   readonly runs: readonly Run[];
-  /** A daemon of 0.5.0 omits the fields from here on. */
   readonly rulesVersion?: number;
   readonly failureRetries?: number;
   readonly retryDelayMs?: number;

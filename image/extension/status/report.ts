@@ -16,7 +16,6 @@ export interface Status {
   readonly containers: readonly { readonly name: string; readonly state: keyof typeof containerStates }[];
   readonly storage: 'available' | 'full' | 'unavailable';
   readonly kernel: { readonly container: string; readonly variables: Variables | null } | null;
-  /** This field and the next two are absent if the server runs release 0.4.0. */
   readonly daemon?: keyof typeof daemonStates;
   readonly isRepairing?: boolean;
   /** `null` if the operator provides the share. */

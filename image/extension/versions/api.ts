@@ -9,7 +9,6 @@ export interface Version {
   readonly atMs: number;
   readonly bytes: number;
   readonly omittedFiles: number;
-  /** A server of release 0.4.0 sends neither of these. */
   readonly isSameAsFile?: boolean;
   readonly isDeletedOutside?: boolean;
   /** Present if a user who was logged in made it. */

@@ -45,7 +45,7 @@ export function jobCommands(pool: ConnectionPool): { askJobs: AskJobs } {
       const line = await (await pool.connection(node, signal)).ask(socket, JSON.stringify(call), signal, maxLength);
       if (line === null)
         throw new RegentError('REGENT_OLDER_CONTAINERS', `the job service in ${node.taskId} does not listen`, {
-          next: 'If the image is of an earlier release, run `./regent upgrade`.',
+          next: 'Check `./regent status`, and repeat the command.',
         });
       const reply = fieldsOf(tryJson(line));
       if ('result' in reply) return reply['result'];
@@ -97,7 +97,7 @@ export function createJobStore(ask: AskJobs, secrets: Pick<ClusterStore, 'secret
 
 export type MailedReport = { readonly base64: string } | { readonly absence: string };
 
-/** Reads a run's report without code and parameters, from the first container that has it. One of 0.6.0 ignores the request. */
+/** Reads a run's report without code and parameters, from the first container that has it. */
 export async function readReport(ask: AskJobs, nodes: readonly Node[], result: string, url: string): Promise<MailedReport> {
   let failure: unknown = nodes.length === 0 ? new RegentError('REGENT_NOT_NOW', 'no container can read the report') : null;
   for (const node of nodes) {

@@ -13,9 +13,8 @@ export interface ContainerSettings {
 
 export interface AppliedSettings extends ContainerSettings {
   readonly logLevel: string;
-  /** Absent in earlier releases. */
   readonly kernels?: KernelPlacement;
-  /** Separated by commas. Absent in earlier releases. */
+  /** Separated by commas. */
   readonly egress?: string;
 }
 

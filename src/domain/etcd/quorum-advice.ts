@@ -3,7 +3,7 @@ import type { MemberStatus } from './leadership.ts';
 import { planRecovery, type RecoveryPlan } from './recovery-plan.ts';
 import type { RecoverySurvey, Situation } from './recovery-survey.ts';
 
-/** The part of the recovery plan that the status shows. A daemon of an earlier release reports no `possiblyAhead`. */
+/** The part of the recovery plan that the status shows. */
 export interface QuorumLoss extends Pick<RecoveryPlan, 'survivor' | 'revision' | 'fullDisk' | 'hostsToKeepOff'> {
   readonly possiblyAhead?: readonly string[];
   /** Set until the members have been surveyed. A member that serves no client is not known before that. */

@@ -18,7 +18,7 @@ export const daemonEvents = {
       `the stored cluster has ${f.stored} containers, not ${f.configured}. ` +
       `Start the daemon with --nodes ${f.stored}, then run \`./regent scale ${f.configured}\``,
   ),
-  /** Free text: from a daemon of an earlier release, or sent through the inspector. */
+  /** Free text: from an old recording, or sent through the inspector. */
   'daemon.note': defineEvent('info', { text: 'string' }, (f) => f.text),
   'store.load_failed': defineFailure('warning', 'cannot load the cluster from the infra etcd, retrying'),
   'store.write_failed': defineEvent(

@@ -43,9 +43,9 @@ export interface SavedKernels {
   /** Kernel ids. */
   readonly saved: readonly string[];
   readonly failed: readonly { readonly id: string; readonly reason: string }[];
-  /** The variables that saved or failed kernels have left out. An image before 0.7.0 does not report them. */
+  /** The variables that saved or failed kernels have left out. */
   readonly unsaved?: readonly { readonly id: string; readonly variables: readonly UnsavedVariable[] }[];
-  /** An estimate of the space that these need beyond what the share has. An image before 0.8.0 gives none. */
+  /** An estimate of the space that these need beyond what the share has. */
   readonly missingBytes?: number;
   /** Work has started since the last poll, so the save must be repeated. Only with `mayWait`. */
   readonly isBusy?: boolean;

@@ -129,7 +129,6 @@ function dockerContainer(task: NodeTask): ContainerParts {
       { key: 'pids-limit', value: String(maxProcesses) },
       // Services, logins and kernels write to /run at every start, and would stall if it were on a busy disk.
       { key: 'tmpfs', value: `/run:mode=755,size=${runFolderMiB}m` },
-      // Not `shm-size`, which the embedded agents of earlier releases refuse during an upgrade.
       { key: 'tmpfs', value: `/dev/shm:mode=1777,size=${sharedMemoryMib(task)}m` },
       // Start with small packets and probe the path MTU, so that connections work if large packets are silently dropped (RFC 4821).
       { key: 'sysctl', value: 'net.ipv4.tcp_mtu_probing=2' },

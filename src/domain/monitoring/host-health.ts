@@ -18,7 +18,7 @@ export interface HostReport {
   /** `null` on a host without a replica. `pendingHeals` counts the entries that other replicas lack. */
   readonly brick: { readonly isOnline: boolean; readonly pendingHeals: number } | null;
   readonly freeMib: number;
-  /** A sentence for each data folder that is unavailable. Releases up to 0.5.0 omit it. */
+  /** A sentence for each data folder that is unavailable. */
   readonly dataProblems?: readonly string[] | undefined;
   /** The entries of the setting `data`. */
   readonly data?: readonly string[] | undefined;

@@ -3,10 +3,7 @@
 /** Served by the gateway, which probes the same path of the routed Jupyter. */
 export const readinessPath = '/.regent/ready';
 
-/**
- * Checks only what can differ between gateways: Jupyter must accept a connection, but need not answer. A gateway of 0.5.0 or earlier
- * ignores the query, and makes the full check.
- */
+/** Checks only what can differ between gateways: Jupyter must accept a connection, but need not answer. */
 export const gatewayReadinessPath = `${readinessPath}?scope=gateway`;
 
 /** How long the gateway waits for Jupyter. */
@@ -44,6 +41,6 @@ export const unready = (reason: UnreadyReason): Readiness => ({ ready: false, re
  */
 export function readinessOfJupyter(status: number | null): Readiness {
   if (status === 507) return unready('storage_unwritable');
-  // Node images of earlier releases lack the route. Their 404 still shows that Jupyter responds.
+  // A 404 also shows that Jupyter responds.
   return status === 204 || status === 404 ? ready : unready('jupyter_unresponsive');
 }

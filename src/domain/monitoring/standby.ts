@@ -2,7 +2,7 @@
 import { RegentError } from '../errors.ts';
 
 export interface Standby {
-  /** `null` for an active daemon of 0.7.0 or earlier. */
+  /** `null` if the active daemon has not recorded it. */
   readonly activeHost: string | null;
   readonly activePid: number;
 }

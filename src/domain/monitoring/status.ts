@@ -17,9 +17,9 @@ export interface ClusterStatus {
   readonly state: string;
   /** Whether the cluster is healthy: Mesos is subscribed, all containers are members, hostnames are published and the route is open. */
   readonly whole: boolean;
-  /** JupyterLab's URL, without the token. Absent in earlier releases. */
+  /** JupyterLab's URL, without the token. */
   readonly url?: string;
-  /** Whether `up` started the daemon. Absent in earlier releases. */
+  /** Whether `up` started the daemon. */
   readonly isLocal?: boolean;
   /** Present while logins are on. */
   readonly hasLogins?: boolean;
@@ -33,17 +33,17 @@ export interface ClusterStatus {
   readonly decisions: readonly EventLogEntry[];
   /** Messages that say what the daemon is waiting for, why, and what an operator can do. The root cause comes first. */
   readonly waitingFor: readonly string[];
-  /** Present while another daemon is active. The other fields then say nothing about the cluster. Absent up to 0.7.0. */
+  /** Present while another daemon is active. The other fields then say nothing about the cluster. */
   readonly standby?: Standby;
-  /** The master's message, while it refuses the daemon. Absent up to 0.7.0. */
+  /** The master's message, while it refuses the daemon. */
   readonly mesosRefusal?: string;
-  /** Present while etcd has lost its quorum. Absent in earlier releases. */
+  /** Present while etcd has lost its quorum. */
   readonly quorumLoss?: QuorumLoss;
   /** One message for each agent that placement avoids after failed launches. */
   readonly distrusted: readonly string[];
-  /** Hostnames of drained agents. Absent in earlier releases. */
+  /** Hostnames of drained agents. */
   readonly drained?: readonly string[];
-  /** The values in effect of the settings that `apply` changes. Absent in earlier releases. */
+  /** The values in effect of the settings that `apply` changes. */
   readonly applied?: AppliedSettings;
   /** The latest rollout, if there was one. */
   readonly rollout?: RolloutStatus;
@@ -52,17 +52,16 @@ export interface ClusterStatus {
   readonly electionTimes: ElectionTimes;
   /** The snapshots of the cluster etcd, newest first; empty until they have been listed. */
   readonly snapshots: readonly Snapshot[];
-  /** Whether snapshots are being listed, taken or restored, so that the list may be outdated. Absent in earlier releases. */
+  /** Whether snapshots are being listed, taken or restored, so that the list may be outdated. */
   readonly isSnapshotting?: boolean;
   /** The data from which this daemon started etcd; absent if it found etcd running. */
   readonly etcdRestore?: EtcdRestore;
-  /** True if etcd's full quota is the only reason why `whole` is false. Absent in earlier releases. */
+  /** True if etcd's full quota is the only reason why `whole` is false. */
   readonly isOnlyEtcdFull?: boolean;
-  /** Whether a container may be evicted; unlike `whole`, it does not depend on the share. Absent in earlier releases. */
+  /** Whether a container may be evicted; unlike `whole`, it does not depend on the share. */
   readonly management?: Management;
-  /** Absent in earlier releases. */
   readonly backup?: BackupStatus;
-  /** Absent until the jobs have been read, and in earlier releases. */
+  /** Absent until the jobs have been read. */
   readonly jobs?: JobsStatus;
   /** What keeps notifications from arriving. Absent without the setting `notify`. */
   readonly notifyErrors?: readonly string[];
@@ -74,13 +73,13 @@ export interface ClusterStatus {
   readonly apiListenError?: string;
   /** One message for each container whose etcd is CPU-starved. */
   readonly starved: readonly string[];
-  /** Whether the daemon's host is overloaded. Absent up to 0.6.0. */
+  /** Whether the daemon's host is overloaded. */
   readonly isOverloaded?: boolean;
   /** The inspector's address without its token; `null` while it is not served. */
   readonly inspector: string | null;
   readonly memoryBytes: number;
   readonly pid: number;
-  /** The daemon's version of Regent. Absent in earlier releases. */
+  /** The daemon's version of Regent. */
   readonly version?: string;
 }
 
@@ -95,7 +94,7 @@ export interface ContainerStatus {
   readonly etcdMember: 'none' | 'learner' | 'follower' | 'leader';
   /** Milliseconds since the epoch. */
   readonly sinceMs: number;
-  /** Absent while unknown, and for an image of an earlier release. */
+  /** Absent while unknown. */
   readonly kernels?: readonly Kernel[];
 }
 

@@ -170,7 +170,7 @@ async function sha256(file: string): Promise<string> {
   return hash.digest('hex');
 }
 
-export async function main(): Promise<void> {
+async function main(): Promise<void> {
   try {
     const cache = cacheDirectory();
     const { tag, path } = process.argv.includes('--print')

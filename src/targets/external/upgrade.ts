@@ -21,11 +21,8 @@ export async function planUpgrade({ name, api }: Cluster, options: Options, outp
   if (host !== undefined) throw upgradeNeedsFile(name);
   if (isLocal === true)
     throw new UsageError('the services and images of a local cluster are on its host', { next: 'Run upgrade there, with --name.' });
-  requireUpgradable(
-    name,
-    from,
-    "Take a backup, stop the daemons and gateways, and start them with this version. Then set this version's node image with `./regent apply --image IMAGE`.",
-  );
+  const advice = 'Take a backup, run `./regent down --config FILE`, and start the daemons and gateways with this version and its image.';
+  requireUpgradable(name, from, advice);
   const versions = { name, from, to: version };
   if (from.localeCompare(version, 'en', { numeric: true }) > 0)
     throw new RegentError('REGENT_DOWNGRADE', `the cluster ${name} runs Regent ${from}, which is newer than this command (${version})`, {

@@ -93,7 +93,7 @@ export interface LocalCluster {
   readonly ownShare?: 'folder' | 'replicated';
   /** Whether the GlusterFS clients cache names: `share-cache: 1s`. */
   readonly hasNameCache?: boolean;
-  /** Absent with `egress-mode: proxy`, as in earlier releases. */
+  /** Absent with `egress-mode: proxy`. */
   readonly egressMode?: 'routed';
 }
 

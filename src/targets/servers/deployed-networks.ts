@@ -15,7 +15,7 @@ const recordedAddresses = ({ address, otherAddresses = [], ssh }: Host): readonl
 
 /**
  * Returns a reader that adds the hosts' present addresses to those of the last deploy. A late reply counts for the next call. A host that
- * is down, or runs an earlier release, adds nothing.
+ * is down adds nothing.
  */
 export function deployedNetworksReader(read: () => Deployment, open: OpenHost): () => Promise<readonly string[]> {
   const reported = new Set<string>();

@@ -62,9 +62,9 @@ export interface Deployment {
   readonly calico: Engine;
   /** `archive` is a path on every host. */
   readonly image: { readonly tag: string; readonly archive: string };
-  /** Absent if the share has no cache, as in earlier releases. It outlasts the key in cluster.yaml. */
+  /** Absent if the share has no cache. It outlasts the key in cluster.yaml. */
   readonly shareCache?: '1s';
-  /** Absent with `egress-mode: proxy`, as in earlier releases. It outlasts the key in cluster.yaml. */
+  /** Absent with `egress-mode: proxy`. It outlasts the key in cluster.yaml. */
   readonly egressMode?: 'routed';
   /** The values of `scale` and `apply` from a restored backup. Like those, each lasts until its key is edited, or until `undeploy`. */
   readonly applied?: Readonly<Record<string, string>>;

@@ -14,7 +14,7 @@ export interface FileVersion {
   readonly bytes: number;
   /** The number of files in a deleted folder that were too large to keep. */
   readonly omittedFiles: number;
-  /** Whether the file now has this content. The image of release 0.4.0 sends neither this nor the next field. */
+  /** Whether the file now has this content. */
   readonly isSameAsFile?: boolean;
   /** Whether another program removed the file or folder, so that only what Jupyter had kept can be restored. */
   readonly isDeletedOutside?: boolean;

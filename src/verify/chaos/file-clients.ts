@@ -29,7 +29,7 @@ export interface ContainerClient extends FileClient {
 }
 
 export interface JupyterFileClient extends FileClient {
-  /** Keeps a workload's files out of the user's history. Failures are ignored: earlier releases lack the route, and versions expire. */
+  /** Keeps a workload's files out of the user's history. Failures are ignored, because versions expire. */
   purgeHistory(path: string): Promise<void>;
 }
 

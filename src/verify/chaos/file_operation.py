@@ -1,6 +1,6 @@
 """
 Runs one operation of the file workload in a container: file_operation.py DIRECTORY OPERATION. The operation and the result are JSON.
-Exit status 0 acknowledges the operation. The source is sent with the command, so it also runs in images of earlier releases.
+Exit status 0 acknowledges the operation. The source is sent with the command.
 """
 
 import fcntl

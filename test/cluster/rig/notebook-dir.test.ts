@@ -17,7 +17,7 @@ import { removeFolder, unmountUnder } from '../../../src/targets/local/host/moun
 import { chooseNotebookDir } from '../../../src/targets/local/notebook-dir/choose.ts';
 import { containerGroups } from '../../../src/domain/containers/id-map.ts';
 import { linkNotebooks, unlinkNotebooks } from '../../../src/targets/local/notebook-dir/link.ts';
-import { createNotebookMountPoint, mountNotebookDir, notebookDirWarnings } from '../../../src/targets/local/notebook-dir/mount.ts';
+import { mountNotebookDir, notebookDirWarnings } from '../../../src/targets/local/notebook-dir/mount.ts';
 import { refuseNamedFiles, refuseRepository } from '../../../src/targets/host-folders/named-files.ts';
 import { attributesFunction } from '../../contract/backup/fixtures.ts';
 import { clusterName } from '../../support/cluster-name.ts';
@@ -182,7 +182,7 @@ for (const [owner, group] of [
     assert.equal(sh('stat -c %u:%g a/new a/team/new'), `${owner}:${group}\n${owner}:41300\n`);
   });
 
-test('a description without the owner's groups keeps its ids when its mount is repaired', async () => {
+test('a description without groups keeps its ids when its mount is repaired', async () => {
   const cluster = await describeCluster(userFolder('a'));
   const { groups: _, ...notebookDir } = cluster.notebookDir ?? assert.fail();
   sh('install -g 41300 /dev/null a/file');

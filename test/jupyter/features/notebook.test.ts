@@ -266,7 +266,7 @@ for pid in os.getpid(), os.getppid(): print(os.getpriority(os.PRIO_PROCESS, pid)
     await cellIn(keeping.kernel.id, 'twice = lambda x: 2 * x\nfirst = second = [21]\nimport threading; lock = threading.Lock()');
     await cellIn(keeping.kernel.id, 'import regent; regent.save()');
     const list = join(share, '.jupyter/open.json');
-    await until('the share lists the terminal', () => existsSync(list) && readFileSync(list, 'utf8').includes(`"terminals": ["${name}"]`));
+    await until('the share lists the terminal', () => existsSync(list) && readFileSync(list, 'utf8').includes(`"id": "terminal/${name}"`));
 
     await serveFrom('contract-s0-g1-i2');
     assert.deepEqual((await api<readonly Session[]>('GET', '/api/sessions')).map(idsOf), [plain, keeping].map(idsOf));

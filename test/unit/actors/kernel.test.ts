@@ -11,4 +11,3 @@ test("rosters carry the daemon's generation and a counter", async () => {
   await versions.store.load();
   assert.deepEqual([versions.stamp(roster).version.join(), versions.stamp(roster).version.join()], ['104,1', '104,2']);
 });
-

@@ -17,7 +17,6 @@ const scopes = listOf((text) => /^[!#-[\]-~]+$/.test(text));
 const requiredKeys = new Set(['logins', 'oidcIssuer', 'oidcClientId', 'oidcSecretFile']);
 
 export const loginSettings = topic('Logins:', [
-  // It has no default, because an earlier release refuses to take over a cluster with a setting that it does not know.
   setting('logins', onOff, {
     help: 'users log in, instead of sharing the token',
     commands: [...commands, 'gateway'],

@@ -14,7 +14,7 @@ const timeZone: ValueKind<string> = {
   normalize: (text) => zoneName(text) ?? text,
 };
 
-/** container/settings.py applies these. A fallback would be written to the daemon's configuration, which 0.3.0 would then refuse. */
+/** container/settings.py applies these. */
 export const containerDefaults: Readonly<Record<string, string>> = { 'keep-outputs': 'on', 'versions-size': '1024', timezone: 'UTC' };
 
 export const notebookSettings = topic('Notebooks:', [

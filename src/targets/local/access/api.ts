@@ -11,10 +11,7 @@ import { succeeds } from '../../../util/attempt.ts';
  */
 export function localApi(name: string): ApiClient {
   readClusterFiles(name);
-  return new ApiClient(
-    { socket: socketPath(name) },
-    { adviceIfDown: 'Run `./regent up` to start it, or check `./regent logs daemon`.' },
-  );
+  return new ApiClient({ socket: socketPath(name) }, { adviceIfDown: 'Run `./regent up` to start it, or check `./regent logs daemon`.' });
 }
 
 /** Reads a local cluster's status. Rejects with `REGENT_NOT_UP` or `REGENT_NO_DAEMON`. */

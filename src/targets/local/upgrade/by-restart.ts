@@ -28,12 +28,7 @@ import { clusterEvacuation } from './evacuate.ts';
 import { supervisorsOf } from './supervisors.ts';
 import { resumeService, suspendService } from './suspend.ts';
 
-export async function planRestart(
-  cluster: LocalCluster,
-  from: string,
-  wait: KernelWaitRequest,
-  output: Output,
-): Promise<UpgradePlan> {
+export async function planRestart(cluster: LocalCluster, from: string, wait: KernelWaitRequest, output: Output): Promise<UpgradePlan> {
   const start = await checkRestart(cluster, output);
   await requireRoom(cluster);
   return stopAndStart(cluster.name, from, wait, output, () => checkKernel().then(() => prepareUpgrade(cluster, start, output)));

@@ -99,6 +99,5 @@ async function askDaemonToEvict(name: string, id: string): Promise<boolean> {
 
 async function readManagement(name: string): Promise<Management> {
   const status = await readStatus(socketPath(name));
-  // A daemon of an earlier release runs next to this code only during an upgrade or its rollback.
   return status === null ? 'unmanaged' : (status.management ?? 'degraded');
 }

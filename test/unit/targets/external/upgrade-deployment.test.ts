@@ -47,7 +47,7 @@ test('with an older daemon, the manual steps are named and no container is repla
 
 test('a daemon that is older than 0.8.0 must be stopped first', async (context) => {
   for (const older of [undefined, '0.2.10', '0.7.0'])
-    await assert.rejects(planAgainst(context, older, 'node:new'), { code: 'REGENT_MANUAL_UPGRADE', next: /stop the daemons/ });
+    await assert.rejects(planAgainst(context, older, 'node:new'), { code: 'REGENT_MANUAL_UPGRADE', next: /regent down/ });
 });
 
 test('an agent on which the new daemon could repair nothing is named before any step', async (context) => {

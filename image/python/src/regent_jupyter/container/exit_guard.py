@@ -8,6 +8,7 @@ has started Jupyter in another container.
 import os
 import select
 import signal
+import sys
 from contextlib import suppress
 
 KILL_KERNELS = "/etc/service/kernels/finish"
@@ -26,4 +27,4 @@ def main(init: int, tini: int) -> None:
 
 
 if __name__ == "__main__":
-    main()
+    main(*map(int, sys.argv[1:]))

@@ -35,7 +35,7 @@ class Setting(TypedDict):
 
 
 def read_setting() -> Setting:
-    """Reads the egress setting. A daemon of an earlier release writes no file, and then there is no advice to give."""
+    """Reads the egress setting. Without the file there is no advice to give."""
     with contextlib.suppress(OSError, ValueError), open(SETTING_FILE) as file:
         return json.load(file)
     return {"cluster": "regent", "entries": ["direct"], "isRouted": False}

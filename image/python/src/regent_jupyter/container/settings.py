@@ -1,6 +1,6 @@
 """
 The cluster's settings that apply inside a container. Each is a local file, which is read at each use, because services start before the
-daemon installs it. A missing or empty file means the default: the daemon of an earlier release installs none.
+daemon installs it. A missing or empty file means the default.
 """
 
 import json

@@ -18,7 +18,7 @@ CLOSE_TIMEOUT_S = 2
 
 
 async def serve_port(link: Link, port: int) -> None:
-    """Returns without a reply unless the user listens on the port, just as a supervisor of an earlier release does."""
+    """Returns without a reply unless the user listens on the port."""
     if (connection := await _connect(port)) is None:
         return
     with connection:

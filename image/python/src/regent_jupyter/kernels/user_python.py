@@ -9,7 +9,7 @@ EXPENDABLE = "/usr/lib/regent/expendable"
 
 
 def user_command(command: list[str]) -> list[str]:
-    """A Jupyter or a kernelspec of an earlier release names the default Python by another path."""
+    """A stored kernelspec may name the default Python by another path."""
     if command[0] not in (USER_PYTHON, layout.IMAGE_PYTHON, f"{layout.OLD_VENV}/bin/python"):
         return command
     return [USER_PYTHON if os.access(USER_PYTHON, os.X_OK) else layout.IMAGE_PYTHON, *command[1:]]

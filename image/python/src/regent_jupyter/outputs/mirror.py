@@ -15,7 +15,6 @@ CALL_TIMEOUT_S = 20
 
 
 def live_journal_ids() -> set[str]:
-    """A supervisor of an earlier release reports none."""
     return {summary["id"] for kernel_id in registry.records if (summary := (registry.state(kernel_id) or {}).get("journal"))}
 
 

@@ -29,7 +29,7 @@ class Run:
     hint: Json | None = None
     # If a console shares the kernel, an unknown cell may be one of the console's.
     is_in_notebook: bool = True
-    # Unused, but a server of 0.4.0 cannot read a run without it.
+    # Unused, but stored journals have it.
     connected_at: float = 0
     # queued, running or ended
     state: str = "queued"

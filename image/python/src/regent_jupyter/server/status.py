@@ -29,7 +29,7 @@ REPORT_EXPIRES_S = 20
 
 
 def _read_report() -> tuple[str, Json]:
-    """The daemon's state, and its report if that is current. A daemon of 0.4.0 writes none."""
+    """The daemon's state, and its report if that is current."""
     try:
         age_s, report = time.time() - REPORT.stat().st_mtime, json.loads(REPORT.read_bytes())
     except (OSError, ValueError):
@@ -41,7 +41,7 @@ def _read_report() -> tuple[str, Json]:
 
 async def _container_state(host: Host) -> str:
     try:
-        # The connection to a dead container stays open for a while. A supervisor of 0.3.0 answers without a result.
+        # The connection to a dead container stays open for a while.
         reply = await asyncio.wait_for(host.call("storage", {}), TIMEOUT_S + 1)
     except (OSError, RefusedError):
         return "unreachable"

@@ -101,7 +101,6 @@ class Attachment:
             async with asyncio.timeout(REACHABLE_TIMEOUT_S):
                 while True:
                     if self._link:
-                        # A supervisor of 0.4.0 does not know this message, and closes the link for that reason.
                         self._link.send({"isLeaving": True})
                         await self._link.until_closed()
                     if not self._outbox:

@@ -22,8 +22,7 @@ ANSWER_TIMEOUT_S = 3
 
 async def _usage_in(host: Host) -> Json:
     with suppress(OSError, RefusedError):
-        # A supervisor of 0.4.0 answers without a result.
-        return (await asyncio.wait_for(host.call("usage", {}), ANSWER_TIMEOUT_S))["result"] or {}
+        return (await asyncio.wait_for(host.call("usage", {}), ANSWER_TIMEOUT_S))["result"]
     return {}
 
 
