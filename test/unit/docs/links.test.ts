@@ -36,7 +36,6 @@ function anchorsIn(text: string): readonly string[] {
 function brokenLinks(source: string, links: readonly Link[]): readonly string[] {
   return links.flatMap(({ file, anchor }) => {
     if (!existsSync(join(root, file))) return [`${source}: ${file} does not exist`];
-    if (/^docs\/[a-z-]+\.md$/.test(file)) return [`${source}: ${file} has moved`];
     return anchor === undefined || anchorsIn(read(file)).includes(anchor) ? [] : [`${source}: ${file} has no heading #${anchor}`];
   });
 }
@@ -57,7 +56,7 @@ test('every relative link points to an existing file and heading', () => {
 test('every page of the manual can be reached from the README', () => {
   const reached = new Set(['README.md']);
   for (const page of reached) for (const { file } of linksIn(page)) if (pages.includes(file)) reached.add(file);
-  const orphans = pages.filter((page) => page.startsWith('docs/') && !reached.has(page) && !read(page).includes('This page has moved'));
+  const orphans = pages.filter((page) => page.startsWith('docs/') && !reached.has(page));
   assert.deepEqual(orphans, []);
 });
 
