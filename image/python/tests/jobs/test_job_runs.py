@@ -103,7 +103,7 @@ def test_a_computed_default_gives_its_type_during_the_run(run):
 
 @pytest.mark.slow
 def test_a_job_of_0_5_0_fails_before_its_work_if_a_value_would_change(run, root):
-    outcome = run(COMPUTED, "open('ran', 'w')", parameters=GIVEN)
+    outcome = run(COMPUTED, "open('ran', 'w'); print([n, type, day, x])", parameters=GIVEN)
     assert outcome["reason"].startswith('cell 1: the parameter "n" is text by the rules of 0.5.0, but a number')
     assert not (root / "a/ran").exists()
 

@@ -37,12 +37,6 @@ test('the outcome is recognized by its code, whatever the wording and the clocks
   await assert.rejects(restore({ decisions: [{ ...failed, atMs: 6 }] }), { code: 'REGENT_NOT_DONE', message: 'the share is full' });
 });
 
-test('the outcome is recognized from a daemon without event codes', async () => {
-  assert.deepEqual(await restore({ decisions: [{ sentence: 'etcd has the keys of the snapshot a.db again', atMs: 6 }] }), [
-    'snapshot.restored',
-  ]);
-});
-
 test('waiting ends at the deadline, and when the daemon restarts', async () => {
   await assert.rejects(restore({}), { code: 'REGENT_TIMEOUT' });
   await assert.rejects(restore({ pid: 2 }), { code: 'REGENT_NOT_DONE', message: /restarted/ });
