@@ -15,8 +15,6 @@ export interface ConfigEntry {
   readonly source: string | undefined;
   /** The plain scalars that YAML reads as null or as a boolean, with what it makes of them. `[]` counts as null. */
   readonly keywords: readonly { readonly source: string; readonly value: boolean | null }[];
-  /** What earlier releases read instead, such as `7` for `007`. */
-  readonly formerText: string;
 }
 
 const next = 'Write one setting per line, such as `nodes: 3`. Indent with spaces, and quote a value that contains * or ": ".';
@@ -60,7 +58,6 @@ export function parseConfig(file: string, text: string, isGenerated = false): Re
       text: joined,
       source: scalars.length === 1 && typeof scalars[0]?.value === 'number' ? scalars[0].source : joined,
       keywords: all.length === 0 && value !== null ? [{ source: '[]', value: null }] : all.flatMap(keywordOf),
-      formerText: scalars.map((scalar) => String(scalar.value)).join(','),
     });
   }
   return entries;
