@@ -45,7 +45,7 @@ const mayImport: Record<string, readonly string[]> = {
 const mayImportTypes: Record<string, readonly string[]> = { machines: ['ports'], inspector: ['machines'] };
 /** For each module, the single files or folders that it may import from other modules. */
 const mayImportPaths: Record<string, string> = {
-  domain: 'util/{ipv4,zone-database}.ts',
+  domain: 'util/ipv4.ts',
   protocols: 'util/ipv4.ts',
   embedded: 'adapters/clients',
   gateway: 'adapters/clients',
