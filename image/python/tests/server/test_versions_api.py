@@ -67,3 +67,24 @@ async def test_a_purge_removes_the_versions_of_a_file_under_all_of_its_names(api
     await api("DELETE", "regent/versions", path=purged)
     assert [name for name in names if (await api("GET", "regent/versions", path=name))["versions"]] == ["d2"]
     assert (notebooks / "link").read_text() == "clean"
+
+
+@pytest.mark.parametrize("jp_server_config", [{"ServerApp": {"contents_manager_class": VersionedContentsManager}}])
+async def test_a_purge_of_a_link_to_a_folder_keeps_the_history_of_that_folder(api, save, notebooks):
+    (notebooks / "d").mkdir()
+    (notebooks / "d/up").symlink_to("..")
+    for text in ("draft", "final"):
+        await save("thesis", text)
+    await api("DELETE", "regent/versions", path="d/up")
+    assert (await api("GET", "regent/versions", path="thesis"))["versions"]
+
+
+@pytest.mark.parametrize("jp_server_config", [{"ServerApp": {"contents_manager_class": VersionedContentsManager}}])
+async def test_a_purge_removes_a_file_that_was_deleted_through_a_link(api, save, notebooks):
+    (notebooks / "d").mkdir()
+    (notebooks / "link").symlink_to("d")
+    await save("link/key", "secret")
+    await api("DELETE", "contents/link/key")
+    assert (await api("GET", "regent/versions", path="link/key"))["versions"]
+    await api("DELETE", "regent/versions", path="d")
+    assert (await api("GET", "regent/versions", path="link/key"))["versions"] == []

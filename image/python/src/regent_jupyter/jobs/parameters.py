@@ -116,6 +116,8 @@ def _differences(notebook: NotebookNode, parameters: dict[str, str], declared: D
         new = declared.get(name, Declaration())
         if (new.kind is None and not new.kinds) or old.source_of(text) != new.source_of(text):
             current = new.expected or ("text" if new.kind else "of its computed default's type")
+            if current == old.expected:
+                current = "of another type, such as 2.0 for 2,"
             differences.append(f'the parameter "{name}" is {old.expected} by the rules of 0.5.0, but {current} by the current ones')
     return differences
 

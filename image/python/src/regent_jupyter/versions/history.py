@@ -170,14 +170,15 @@ class History:
         root = os.path.realpath(self._root)
         real_folder = cache(lambda folder: os.path.realpath(os.path.join(root, folder)))
 
-        def resolved(path: str) -> str:
+        def resolved(path: str, is_live: bool = True) -> str:
+            """A link to a folder stands only for itself, and so does the name of a deleted file."""
             file = os.path.join(real_folder(os.path.dirname(path)), os.path.basename(path))
-            return os.path.realpath(file) if os.path.islink(file) else file
+            return os.path.realpath(file) if is_live and os.path.islink(file) and not os.path.isdir(file) else file
 
         with self.store.open() as index:
-            paths = {each.path for each in index.versions.values() if not (each.deletion or is_within(each.path, top))}
-        real_top = real_folder(top)
-        return sorted(path for path in paths if is_within(resolved(path), real_top))
+            names = {(each.path, not each.deletion) for each in index.versions.values() if not is_within(each.path, top)}
+        real_top = resolved(top)
+        return sorted({path for path, is_live in names if is_within(resolved(path, is_live), real_top)})
 
     def open(self, version: Version) -> IO[bytes]:
         """Opens a version's stored file, to be read with `pieces`. The file stays readable if the version is removed."""
