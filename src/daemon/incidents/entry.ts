@@ -1,9 +1,23 @@
 /** Turns a derived incident into its entry in the archive. */
 import { detailsOf, incidentLimits, isDaemonStop, type Fault, type Incident } from '../../domain/monitoring/incidents.ts';
 import type { DerivedIncident } from '../../inspector/incidents/derive.ts';
+import type { Trace } from '../../inspector/incidents/trace.ts';
 
-/** @param earlier the entry that earlier daemons stored for this incident */
-export function entryOf(derived: DerivedIncident, earlier: Incident | undefined, nowMs: number): Omit<Incident, 'id' | 'recordingBytes'> {
+export type Entry = Omit<Incident, 'id' | 'recordingBytes'>;
+
+/** Deriving an incident takes time in the square of its outages, and must not hold up the daemon. */
+const maxObservations = 1_000;
+
+/** Returns the trace that continues a long incident, whose entry then stands for its past. `null` if it is short, over or in an outage. */
+export function restOf(trace: Trace, { endMs, outages }: DerivedIncident): Trace | null {
+  const index = trace.findLastIndex(({ line }) => line === undefined);
+  const state = trace[index];
+  if (state === undefined || index < maxObservations || endMs !== null) return null;
+  return outages.some(({ startMs, downtimeMs }) => startMs + downtimeMs > state.atMs + 1) ? null : [state, ...trace.slice(index)];
+}
+
+/** @param earlier the entry for what preceded the trace */
+export function entryOf(derived: DerivedIncident, earlier: Entry | undefined, nowMs: number): Entry {
   const before = earlier === undefined ? { faults: [], outages: [] } : detailsOf(earlier);
   // Sequence numbers mean nothing outside their daemon's feed.
   const stored = ({ atMs, code, sentence, hostnames, agents }: Fault): Fault => ({ atMs, code, sentence, hostnames, agents });

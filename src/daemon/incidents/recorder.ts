@@ -19,7 +19,7 @@ import { required } from '../../machines/shared/params.ts';
 import { isNewerFormat, type BaselineTag, type IncidentArchive } from './archive.ts';
 import { Capture } from './capture.ts';
 import { chunkOf } from './chunks.ts';
-import { entryOf } from './entry.ts';
+import { entryOf, restOf, type Entry } from './entry.ts';
 
 /** How much is recorded before an incident is noticed, and before each change after a long standstill. */
 const leadMs = 10_000;
@@ -38,8 +38,8 @@ interface Draft {
   id: number | null;
   trace: Trace;
   readonly isTakeover: boolean;
-  /** The entry that earlier daemons stored for this incident. */
-  earlier?: Incident | undefined;
+  /** What happened before the trace: under earlier daemons, or in a part that has been summed up. */
+  earlier?: Entry | undefined;
   readonly capture: Capture;
   readonly openedMs: number;
   readonly tag: BaselineTag;
@@ -263,7 +263,10 @@ export class IncidentRecorder {
     // An incident that closed during this save may have events that only the next save captures.
     const isOver = draft.toSeq !== null && draft.fromSeq === null;
     draft.id ??= await this.#identify(draft);
-    const entry = entryOf(deriveIncident(draft.trace, clock.now()), draft.earlier, clock.now());
+    const derived = deriveIncident(draft.trace, clock.now());
+    const entry = entryOf(derived, draft.earlier, clock.now());
+    const rest = restOf(draft.trace, derived);
+    if (rest !== null) [draft.trace, draft.earlier] = [rest, entry];
     if (draft.isUnsaved) await archive.save({ id: draft.id, ...entry }, draft.capture.bytes);
     draft.isUnsaved = false;
     if (isOver) this.#drafts = this.#drafts.filter((other) => other !== draft);
@@ -278,11 +281,13 @@ export class IncidentRecorder {
       const wasRequested = await archive.wasStopRequested();
       const [baseline, stop = baseline, ...rest] = draft.trace;
       draft.trace = [baseline, { ...stop, line: { ...takeoverLine, fields: wasRequested === undefined ? {} : { wasRequested } } }, ...rest];
-      draft.earlier = last?.outcome === 'ongoing' ? last : undefined;
-      const stored = await (draft.earlier === undefined ? archive.baseline(draft.tag) : archive.recording(draft.earlier));
+      const ongoing = last?.outcome === 'ongoing' ? last : undefined;
+      draft.earlier = ongoing;
+      const stored = await (ongoing === undefined ? archive.baseline(draft.tag) : archive.recording(ongoing));
       if (stored !== null) draft.capture.continueFrom(stored);
+      if (ongoing !== undefined) return ongoing.id;
     }
-    return draft.earlier?.id ?? (last?.id ?? 0) + 1;
+    return (last?.id ?? 0) + 1;
   }
 
   /** Marks an ongoing incident that this daemon does not continue as stopped, because it ended with `down`. */

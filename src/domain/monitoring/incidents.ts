@@ -58,7 +58,7 @@ export const daemonStopped = (wasRequested: boolean | undefined): string =>
 export const isDaemonStop = ({ sentence }: Fault): boolean => sentence.startsWith(stopped);
 
 /** The faults and outages of a stored incident. An entry of 0.8.0 or earlier has only one cause and one sum. */
-export function detailsOf(incident: Incident): Required<Pick<Incident, 'faults' | 'outages'>> {
+export function detailsOf(incident: Omit<Incident, 'id' | 'recordingBytes'>): Required<Pick<Incident, 'faults' | 'outages'>> {
   const { startMs, downtimeMs, hasGap, hostnames } = incident;
   const cause = { atMs: startMs, code: incident.causeCode, sentence: incident.cause, hostnames, agents: {} };
   const stop = hasGap && !isDaemonStop(cause) ? [{ ...cause, code: null, sentence: stopped }] : [];

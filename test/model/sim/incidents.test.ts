@@ -11,6 +11,8 @@ import { fencingDelayMs } from '../../../src/domain/jupyter/serving-lease.ts';
 import { clusterIn } from '../../../src/inspector/facts.ts';
 import { clusterAt } from '../../../src/inspector/web/cluster-at.ts';
 import { IncidentArchive } from '../../../src/daemon/incidents/archive.ts';
+import { entryOf, restOf, type Entry } from '../../../src/daemon/incidents/entry.ts';
+import type { Trace } from '../../../src/inspector/incidents/trace.ts';
 import { deriveIncident } from '../../../src/inspector/incidents/derive.ts';
 import { frameOf } from '#inspector/feed-state.ts';
 import { gapsOf, incidentsOf } from '../../../src/inspector/web/incidents.ts';
@@ -98,6 +100,29 @@ test('a failed job or backup, or a refused login, is not the cause of an inciden
     deriveIncident([state, { ...state, line: { code, severity: 'warning', sentence: code } }, state], 1).faults[0]?.code;
   const codes = ['job.failed', 'backup.failed', 'login.refused', 'store.write_failed'];
   assert.deepEqual(codes.map(causeAfter), [null, null, null, 'store.write_failed']);
+});
+
+test('an incident with thousands of outages keeps a short trace, and its whole downtime', async () => {
+  await using site = await RecordedSite.start(1);
+  const healthy = clusterIn(frameOf(site.daemon.inspector.feed.state)) ?? assert.fail();
+  const stateAt = (seq: number) => {
+    const gateways = [{ address: 'gateway:8888', answers: seq % 2 === 0, why: 'refused' }];
+    return { seq, atMs: seq * 1_000, facts: { ...healthy, whole: false, gateways } };
+  };
+  let trace: Trace = [{ seq: 0, atMs: 0, facts: healthy }];
+  let earlier: Entry | undefined;
+  let entry: Entry | undefined;
+  for (let seq = 1; seq <= 4_000; seq += 1) {
+    trace = [...trace, stateAt(seq)];
+    if (seq % 125 !== 0) continue;
+    const nowMs = seq * 1_000 + 500;
+    const derived = deriveIncident(trace, nowMs);
+    entry = entryOf(derived, earlier, nowMs);
+    const rest = restOf(trace, derived);
+    if (rest !== null) [trace, earlier] = [rest, entry];
+    assert.ok(trace.length <= 1_250);
+  }
+  assert.partialDeepStrictEqual(entry, { startMs: 1_000, outcome: 'ongoing', downtimeMs: 2_000_000 });
 });
 
 test('the phases show what each kind of failover waited for, and add up to its downtime', async () => {
