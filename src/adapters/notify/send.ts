@@ -66,7 +66,10 @@ async function post(
   signal: AbortSignal,
 ): Promise<SendFailure | 'sent'> {
   const tls = { secureContext };
-  const dispatcher = proxy ? new ProxyAgent({ uri: proxy.href, requestTls: tls, proxyTls: tls }) : new Agent({ connect: tls });
+  // Plain HTTP is tunnelled too, because a proxy would log its URL, which is a secret.
+  const dispatcher = proxy
+    ? new ProxyAgent({ uri: proxy.href, proxyTunnel: true, requestTls: tls, proxyTls: tls })
+    : new Agent({ connect: tls });
   signal.addEventListener('abort', () => void dispatcher.destroy());
   const login = unescape(`${url.username}:${url.password}`);
   const address = new URL(url.origin + url.pathname + url.search);
