@@ -35,7 +35,6 @@ export function apiCluster(name: string, api: ApiClient): Cluster {
     signSshKey: (publicKey, user) => api.call(signSshKey, { publicKey, user }),
     apiAddresses: async () => undefined,
     saveSize: () => {},
-    requireOperatorApi: () => {},
     restartAdvice: (option) => `restart the daemon with ${option}`,
   };
 }

@@ -80,8 +80,6 @@ export interface Cluster {
   readonly apiAddresses: () => Promise<readonly string[] | undefined>;
   /** Records a new size wherever the daemon's own record does not suffice. */
   readonly saveSize: (size: number) => void;
-  /** Does nothing: every supported daemon accepts operator commands. */
-  readonly requireOperatorApi: () => void;
   /** How the operator restarts the daemon with an option, such as `--allow-control`. It completes a sentence. */
   readonly restartAdvice: (option: string) => string;
 }

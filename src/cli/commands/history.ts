@@ -13,8 +13,7 @@ export async function history(options: Options, output: Output): Promise<number>
   return 0;
 }
 
-export async function printHistory({ name, api, requireOperatorApi }: Cluster, output: Output): Promise<void> {
-  requireOperatorApi();
+export async function printHistory({ name, api }: Cluster, output: Output): Promise<void> {
   const { failovers, incidents = [] } = await api.call(getHistory, undefined);
   const header = ['TIME', 'ID', 'KIND', 'FROM', 'TO', 'DOWNTIME', 'CAUSE'];
   const rows = [

@@ -21,7 +21,6 @@ async function printed(json: boolean, incidents: readonly Incident[] = [], shown
   let text = '';
   const cluster = {
     name: 'lab',
-    requireOperatorApi() {},
     api: { call: async () => ({ failovers: [{ ...shown, incident: 1 }], incidents }) },
   } as unknown as Cluster;
   await printHistory(cluster, { out: (part) => (text += part), err() {}, move() {}, json, quiet: false, redraw: false });
