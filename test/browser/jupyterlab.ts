@@ -64,6 +64,8 @@ export async function walkThroughJupyterLab(page: Page, url: string): Promise<vo
     await cell(k).locator('.cm-content').click();
     await page.keyboard.press('Control+Enter');
     await cell(k).locator('.jp-OutputArea-output').getByText(output, { exact: true }).waitFor();
+    // The cell's number comes after its output. If that is during a save, the notebook stays unsaved.
+    await cell(k).getByText('[*]:').waitFor({ state: 'detached' });
   };
   // JupyterLab drops a cell that runs before the kernel is connected. The toolbar's indicator is idle even before that.
   await page.getByText('Python 3 (ipykernel) | Idle').first().waitFor();
