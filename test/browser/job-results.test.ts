@@ -164,7 +164,7 @@ print(json.dumps([variables, os.getcwd(), sys.executable, sys.path, __session__,
   await page.getByText('Python 3 (ipykernel) | Idle').waitFor();
   await page.locator('.jp-Notebook:visible .jp-CodeCell .cm-content').click();
   await page.keyboard.press('Control+Enter');
-  const printed = await page.locator('.jp-Notebook:visible .jp-OutputArea-output').innerText();
+  const printed = await page.locator('.jp-Notebook:visible .jp-OutputArea-output', { hasText: /\]\]\s*$/ }).innerText();
   assert.deepEqual([inReport, JSON.parse(text)], [await widths(), JSON.parse(printed)]);
   assert.equal(inReport.filter(Boolean).length, 16);
 });
