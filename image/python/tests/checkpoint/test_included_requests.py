@@ -29,7 +29,8 @@ def test_the_report_names_the_last_saved_request_of_each_process_but_not_a_cell_
     until((node.home / "saved").exists)
     assert report_after_failover(node, kernel) == {"included": {"one": [2, first]}, "lost": ["lazy"]}
     second = send(kernel, "rows.append(2)", "two", 1, cellId="b")
-    kernel.wait_for_status("saved")
+    # The status is written with a delay, so it may say "saved" before this cell has run.
+    kernel.wait_for_background_save()
     assert report_after_failover(node, kernel) == {"included": {"one": [2, first], "two": [1, second]}, "lost": []}
     assert kernel.value("rows") == [1, 2]
 

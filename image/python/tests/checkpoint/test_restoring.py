@@ -3,7 +3,7 @@
 import os
 
 import pytest
-from support.checkpoint_kernel import listed, reasons
+from support.checkpoint_kernel import listed, reasons, until
 
 from regent_checkpoint import room
 from regent_checkpoint.records import LOW_MEMORY
@@ -71,6 +71,8 @@ def test_autoreload_and_warning_filters_work_as_before_and_other_parts_of_the_se
 def test_the_largest_checkpoint_makes_room_and_its_status_says_so(node, monkeypatch):
     large = node.kernel("import os; data = os.urandom(1 << 20); small = [1]", kernel_id="large")
     other = node.kernel("import os; data = os.urandom(100_000)", kernel_id="other")
+    for kernel in (large, other):
+        until(lambda kernel=kernel: kernel.status()["size"])
     assert (large.wait_for_status("saved"), other.wait_for_status("saved"), room.make_room(node.folder)) == ({}, {}, False)
     monkeypatch.setattr(room, "usable_bytes", lambda *_: -1)
     assert room.make_room(node.folder)
