@@ -58,11 +58,11 @@ export function defineRecoveryActors({ etcd, shell, store }: Pick<Ports, 'etcd' 
         const found = await shell.listDeadMembers(node, signal).catch((error: unknown) => ({ logs: [], failure: errorMessageOf(error) }));
         return { ...found, readerId: node.taskId };
       };
-      const hosts = await Promise.all(endpoints.map(read));
-      const readers = hosts.some(({ logs, damaged = [] }) => logs.length + damaged.length > 0) ? endpoints : [];
+      const [hosts, hasServed] = await Promise.all([Promise.all(endpoints.map(read)), store.hasServed()]);
+      const readers = hasServed || hosts.some(({ logs, damaged = [] }) => logs.length + damaged.length > 0) ? endpoints : [];
       // A container whose folder is not the share lacks the record, so all must agree.
       const usages = await Promise.all(readers.map((node) => shell.readEtcdUsage(node, signal).catch(unanswered)));
-      return { hosts, usage: usages.every((usage) => usage === 'unused') ? 'unused' : 'used' };
+      return { hosts, hasServed, usage: usages.every((usage) => usage === 'unused') ? 'unused' : 'used' };
     }),
     saveLog: effect<void, { reader: ReachableNode; taskId: string }>(({ reader, taskId }, signal) =>
       shell.saveDeadMember(reader, taskId, signal),

@@ -69,6 +69,8 @@ export interface ClusterStore {
   saveSurvivor(survivor: ChosenSurvivor): Promise<void>;
   /** The survivor that the latest recovery of etcd chose; `null` if there was none. */
   readSurvivor(): Promise<ChosenSurvivor | null>;
+  /** Whether a route has been opened since the last `erase`. */
+  hasServed(): Promise<boolean>;
   /** Reads the route. For the active daemon the result is final: none of its earlier, timed-out writes can still take effect. */
   readRoute(): Promise<JupyterRoute>;
   /**
@@ -86,8 +88,8 @@ export interface ClusterStore {
   /** Overwrites a secret. Like every write, it succeeds only for the active daemon. */
   replaceSecret(name: string, secret: string): Promise<void>;
   /**
-   * Closes the route, and deletes the launch intents, framework id, hostnames, operator commands, rollout, survivor and marker. Secrets
-   * are kept. Used by `down`.
+   * Closes the route, and deletes the launch intents, framework id, hostnames, operator commands, rollout, survivor and marker, and
+   * resets `hasServed`. Secrets are kept. Used by `down`.
    */
   erase(): Promise<void>;
   close(): Promise<void>;

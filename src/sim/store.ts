@@ -48,6 +48,7 @@ export class SimStore {
   commands: StoredCommands = defaultCommands;
   rollout: Rollout | undefined;
   marker: string | undefined;
+  hasServed = false;
   /** Every survivor that was stored, the current one last. */
   survivors: readonly ChosenSurvivor[] = [];
   /** Rejects the daemon's writes while reads and leases keep working, as after enabling authentication or with a full disk. */
@@ -250,6 +251,7 @@ export class SimStore {
       saveMarker: (marker) => write(() => void (this.marker = marker)),
       saveSurvivor: (survivor) => write(() => void (this.survivors = [...this.survivors, survivor])),
       readSurvivor: () => call(() => this.survivors.at(-1) ?? null),
+      hasServed: () => call(() => this.hasServed),
       readRoute: () => call(() => this.route),
       replaceRoute: (expected, next) =>
         write(() => {
@@ -258,6 +260,7 @@ export class SimStore {
             throw new RegentError('REGENT_EXPOSURE_CHANGED', `epoch ${this.route.epoch} stands where epoch ${expected.epoch} was expected`);
           }
           this.route = next;
+          this.hasServed ||= next.container !== null;
         }),
       awaitGateways: (epoch, signal) =>
         this.#network.call(
@@ -305,6 +308,7 @@ export class SimStore {
           this.commands = defaultCommands;
           this.rollout = undefined;
           this.survivors = [];
+          this.hasServed = false;
           this.marker = undefined;
         }),
       close: async () => {

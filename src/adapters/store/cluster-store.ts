@@ -108,6 +108,7 @@ export function createClusterStore(options: ClusterStoreOptions): ClusterStore &
     saveMarker: (marker) => put(key.marker, marker),
     saveSurvivor: (survivor) => put(key.survivor, survivor),
     readSurvivor: () => etcd.get(key.survivor).then((entry) => entry && readValue(entry, parseSurvivor), unreachable),
+    hasServed: () => etcd.get(key.served).then((entry) => entry !== null, unreachable),
 
     async erase() {
       for (;;) {
@@ -124,6 +125,7 @@ export function createClusterStore(options: ClusterStoreOptions): ClusterStore &
           { delete: key.commands },
           { delete: key.rollout },
           { delete: key.survivor },
+          { delete: key.served },
           { delete: key.marker },
         ];
         mirror.forgetDeleted(operations);

@@ -31,6 +31,7 @@ export interface StoreConnection extends Required<ClusterStoreOptions> {
       | 'commands'
       | 'rollout'
       | 'survivor'
+      | 'served'
       | 'marker'
       | 'intents'
       | 'gateways'
@@ -59,6 +60,7 @@ export function connect(options: ClusterStoreOptions): StoreConnection {
     commands: `${prefix}orders`,
     rollout: `${prefix}rollout`,
     survivor: `${prefix}survivor`,
+    served: `${prefix}served`,
     marker: `${prefix}marker`,
     intents: `${prefix}intents/`,
     gateways: `${prefix}gateway/`,

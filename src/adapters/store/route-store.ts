@@ -87,8 +87,9 @@ export function createRouteStore(
    */
   async function writeRoute(unchangedGuard: Compare, next: JupyterRoute, meanwhile: 'read' | 'written'): Promise<void> {
     const written = { put: key.route, value: signed(next) };
+    const served = next.container === null ? [] : [{ put: key.served, value: 'true' }];
     const revision = await etcd
-      .transaction([{ key: key.daemon, createRevision: lock.require().createRevision }, unchangedGuard], [written])
+      .transaction([{ key: key.daemon, createRevision: lock.require().createRevision }, unchangedGuard], [written, ...served])
       .catch(unreachable);
     if (revision === null) {
       latest = null;

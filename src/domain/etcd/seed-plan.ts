@@ -28,6 +28,8 @@ export interface LogSurvey {
   /** `readerId` is the task id of the container that has read them. Containers that share a disk find the same logs. */
   readonly hosts: readonly (HostLogs & { readonly readerId: string; readonly failure?: string })[];
   readonly usage: EtcdUsage;
+  /** Whether a cluster has served since the last orderly stop, so that the newest snapshot may lack its writes. */
+  readonly hasServed: boolean;
 }
 
 export interface SeedSource {
@@ -54,7 +56,8 @@ export function planSeed(survey: LogSurvey, policy: OnQuorumLoss, failures: Read
   const hadLeader = logs.some((log) => log.term > initialTerm || (isOfVoter(log) && log.voters.length === 1));
   const latest = hadLeader ? logs.find((log) => isOfVoter(log) && failures[log.taskId] === undefined) : undefined;
   const [damaged] = survey.hosts.flatMap((host) => host.damaged ?? []);
-  const isComplete = latest === undefined ? !hadLeader && damaged === undefined : wouldBeElected(latest, logs);
+  const isSnapshotComplete = !hadLeader && damaged === undefined && (logs.length > 0 || !survey.hasServed);
+  const isComplete = latest === undefined ? isSnapshotComplete : wouldBeElected(latest, logs);
   const risk = isComplete ? null : describeRisk(logs, failures, damaged);
   return {
     source: latest === undefined ? null : { taskId: latest.taskId, readerId: latest.readerId },

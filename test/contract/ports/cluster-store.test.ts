@@ -276,7 +276,9 @@ function cases(makeWorld: () => Promise<World>): void {
     await world.until(store.saveIntent(intent('t9')));
     const secret = await world.until(store.secret('kept', () => Promise.resolve('x')));
     await world.until(store.saveMarker('m-1'));
+    assert.equal(await world.until(store.hasServed()), true);
     await world.until(store.erase());
+    assert.equal(await world.until(store.hasServed()), false);
     const loaded = await world.until(store.load());
     assert.deepEqual([loaded.frameworkId, loaded.intents, loaded.names, loaded.marker], [null, [], [], undefined]);
     assert.equal(await world.until(store.readSurvivor()), null);

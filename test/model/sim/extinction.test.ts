@@ -129,6 +129,21 @@ test("without a majority's logs, no cluster forms until an operator confirms", a
   world.end();
 });
 
+test('without any log, no cluster forms from the snapshot until an operator confirms, also under the next daemon', async () => {
+  const { world } = await worldWithLaggingMember(1);
+  inject(faultNamed('kill-all'), world, new Random(1));
+  world.containers.deadMembers.clear();
+  await world.run(30_000);
+  inject(faultNamed('kill-daemon'), world, new Random(1));
+  await world.run(90_000);
+  assert.equal(world.truth(), null);
+  assert.partialDeepStrictEqual(readQuorumLoss(world), { survivor: null });
+  world.recover();
+  await becomesHealthy(world, 60_000, 1);
+  assert.equal(world.eventsOf('etcd.logs_missing').length, 1);
+  world.end();
+});
+
 test('a second power loss at any time of the next start loses nothing', async () => {
   for (let afterMs = 0; afterMs <= 9_000; afterMs += 300) {
     const { world } = await worldWithLaggingMember(1);

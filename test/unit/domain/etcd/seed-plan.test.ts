@@ -58,6 +58,14 @@ test('the snapshot is used if there is no log, or if the last bootstrap never ha
   assert.deepEqual(plan([log('b', 90), log('a', 3, { clusterId: 'new', revision: '900', term: 1 })], { policy: 'ask' }), [null, false]);
 });
 
+test('without any log of a cluster that has served, the policy decides', () => {
+  const asks = (usage: 'used' | 'unused', policy: 'auto' | 'accept-loss', logs: DeadMemberLog[] = []): boolean =>
+    planSeed({ hosts: [{ readerId: 'x', logs, snapshotRevision: '900' }], usage, hasServed: true }, policy).needsConfirmation;
+  assert.deepEqual([asks('used', 'auto'), asks('unused', 'auto'), asks('used', 'accept-loss')], [true, false, false]);
+  assert.equal(asks('used', 'auto', [log('b', 90), log('c', 90)]), true, 'these logs are older than the snapshot');
+  assert.equal(asks('used', 'auto', [log('a', 3, { revision: '900', term: 1 })]), false, 'this bootstrap never had a leader');
+});
+
 test('logs that are there, but cannot be read, are a risk unless the others are a majority', () => {
   const planWith = (logs: DeadMemberLog[]) => planSeed({ hosts: [{ readerId: 'x', logs, damaged: ['c'] }], usage: 'used' }, 'auto');
   assert.deepEqual(planWith([]), { source: null, risk: 'the log of c is damaged', needsConfirmation: true });
