@@ -3,6 +3,7 @@
 
 import asyncio
 import json
+import os
 import signal
 import sys
 import threading
@@ -142,6 +143,15 @@ def test_a_killed_runner_leaves_no_process(run, root):
     assert run(SLEEP, meanwhile=kill_runner)["status"] == "failed"
     assert_ends(int(files.read_log("k", 0)["text"]))
     assert "This result is incomplete" in text_of(outputs(root)[0])
+
+
+def test_an_orphan_that_the_first_scan_misses_is_killed(monkeypatch):
+    orphan = psutil.Popen(["sleep", "600"], env=os.environ | {job_runs.KEY_VARIABLE: "missed"})
+    scans = [[]]
+    children = psutil.Process.children
+    monkeypatch.setattr(psutil.Process, "children", lambda self, **options: scans.pop() if scans else children(self, **options))
+    job_runs._kill_orphans("missed")
+    assert_ends(orphan.pid)
 
 
 def test_a_check_that_is_given_up_ends_its_process(monkeypatch, root):

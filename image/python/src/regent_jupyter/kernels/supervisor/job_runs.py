@@ -45,10 +45,17 @@ def on_share[T](work: Callable[..., T], *arguments: Any) -> Awaitable[T]:
 
 def _kill_orphans(key: str) -> None:
     """Kills the processes that a killed runner has left, which the supervisor has adopted."""
-    for process in psutil.Process().children(recursive=True):
-        with suppress(psutil.Error):
-            if process.environ().get(KEY_VARIABLE) == key:
-                process.kill()
+    killed: set[psutil.Process] = set()
+    # A scan misses the children of a process that is reaped meanwhile, such as the kernel, so two in a row must find nothing new.
+    empty_scans = 0
+    while empty_scans < 2:
+        empty_scans += 1
+        for process in set(psutil.Process().children(recursive=True)) - killed:
+            with suppress(psutil.Error):
+                if process.environ().get(KEY_VARIABLE) == key:
+                    process.kill()
+                    killed.add(process)
+                    empty_scans = 0
 
 
 @dataclass
