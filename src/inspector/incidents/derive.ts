@@ -32,6 +32,7 @@ export const injectedCode = 'fault';
 /** The events that report the end of a container. Several of them about one container are one fault. */
 const lossCodes: readonly unknown[] = ['container.evicting', 'container.lost', 'leader.died', 'container.unreachable'];
 const conditionCodes: readonly unknown[] = ['storage.unavailable', 'mesos.disconnected', 'disk.filled'];
+const isRecoveryCode = (code: unknown): boolean => code === 'quorum.forced' || code === 'quorum.recovered';
 /** A failed job or backup, or a mistyped password, may coincide with an incident, but never causes one. */
 const userCodes = /^(job|backup|login|user)\./;
 /** Gateways are probed once a second, so a smaller difference from a failover's downtime is not another outage. */
@@ -98,7 +99,7 @@ function faultsIn(trace: Trace): readonly SeenFault[] {
     const { code = '', sentence = '', isFault, fields } = observation.line ?? {};
     const { taskId = '', cause, wasRequested } = (fields ?? {}) as { taskId?: string; cause?: string; wasRequested?: boolean };
     const known = observed.get(taskId);
-    isRecovered ||= code === 'quorum.forced' || code === 'quorum.recovered';
+    isRecovered ||= isRecoveryCode(code);
     if (isFault === true) injected.push(faultOf(trace, observation, sentence.replace(/^fault: /, ''), injectedCode));
     else if (code === gapCodes.takeover) observed.set(observation, faultOf(trace, observation, daemonStopped(wasRequested), null));
     else if (conditionCodes.includes(code) && injected.length === 0 && !observed.has(code))
@@ -171,7 +172,7 @@ function outagesIn(trace: Trace, failovers: readonly Failover[], faults: readonl
 }
 
 /**
- * Finds the fault that hit Jupyter's container. No other fault causes an outage, however close in time.
+ * Finds the fault that hit Jupyter's container or ended etcd's quorum. No other fault causes an outage, however close in time.
  * @param sinceMs the start of the previous outage
  */
 function causeOf(trace: Trace, faults: readonly SeenFault[], [startMs, endMs]: Period, sinceMs: number, failover?: Failover): SeenFault {
@@ -186,6 +187,10 @@ function causeOf(trace: Trace, faults: readonly SeenFault[], [startMs, endMs]: P
   // A daemon that took over during the outage has missed what its predecessor logged.
   const loss = faults.find((each) => lossCodes.includes(each.code) && hits(trace, each, host));
   if (loss !== undefined && (lossCodes.includes(causeCode) || (causeCode === null && loss.atMs <= endMs))) return loss;
+  // A leader that loses its quorum is not hit itself, and the recovery replaces it only afterwards.
+  const isRecovery = trace.some(({ line, atMs }) => isRecoveryCode(line?.code) && atMs >= sinceMs && atMs <= endMs);
+  const lastLoss = faults.findLast(({ code, atMs }) => (code === injectedCode || lossCodes.includes(code)) && atMs <= startMs);
+  if (isRecovery && lastLoss !== undefined) return lastLoss;
   if (failover === undefined) return symptomAt(trace, trace.find((each) => each.atMs >= startMs && isRefusing(each)) ?? state, sinceMs);
   const report = trace.findLast(({ line, atMs }) => line?.code === causeCode && atMs <= endMs);
   const sentence = causeCode === null && isClosedUnderLeader(trace, host, [startMs, endMs]) ? jupyterExited : failover.cause;

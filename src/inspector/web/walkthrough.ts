@@ -242,7 +242,11 @@ function triggerSteps({ store, incident, lines }: Range, others: readonly WalkSt
         line.seq === incident.faults[0]?.seq && position < firstPosition && !/^container.(lost|evicting)$/.test(line.code ?? ''),
     )
     .map(({ position, line }) => stepOfLine(store, position, line));
-  return (faults.length > 0 ? faults : logged).map((step, index) => {
+  // A brief disturbance shows only in the facts.
+  const symptoms = incident.faults
+    .filter(() => others.length + logged.length === 0)
+    .map((fault) => ({ position: store.positionOf(fault.seq), atMs: fault.atMs, sentence: asSentence(sayFault(fault)) }));
+  return (faults.length > 0 ? faults : [...logged, ...symptoms]).map((step, index) => {
     // A killed daemon shows in the facts before its fault is logged.
     const effect = others.find(({ atMs, sentence }, k) =>
       index === 0
