@@ -74,11 +74,12 @@ export function isSeeding(reports: ContainerReports, healthy: readonly string[],
  */
 export function wantedMembers(reports: ContainerReports, healthy: readonly string[], isFormed: boolean): readonly WantedMember[] {
   const initialMembers = isFormed ? [] : Object.values(reports).flatMap(({ taskId, etcdStarted }) => (etcdStarted ? taskId : []));
-  return presentContainers(reports, [...healthy, ...initialMembers]).map(({ taskId, address, etcdStarted }) => ({
+  return presentContainers(reports, [...healthy, ...initialMembers]).map(({ taskId, address, etcdStarted, phase }) => ({
     taskId,
     address,
     started: etcdStarted,
     healthy: healthy.includes(taskId),
+    ...(phase === 'outOfReach' && !healthy.includes(taskId) && { isSilent: true }),
   }));
 }
 

@@ -21,6 +21,8 @@ export interface WantedMember {
   readonly started: boolean;
   /** Whether its etcd currently responds as a healthy member. */
   readonly healthy: boolean;
+  /** Set for an initial member that neither Mesos nor this daemon can reach. */
+  readonly isSilent?: true;
 }
 
 /** The properties by which a container is matched to its etcd member. */

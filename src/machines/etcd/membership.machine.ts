@@ -362,7 +362,9 @@ export const membershipMachine = setup({
               },
               {
                 // Too few initial members are left for an election. A quorum is kept: it may have elected a leader since the last poll.
-                guard: ({ context, event }) => remaining(context, event.wanted).length < quorum(context.size),
+                // Silent members do not count, because no deadline would end the wait for them.
+                guard: ({ context, event }) =>
+                  remaining(context, event.wanted).filter(({ isSilent }) => !isSilent).length < quorum(context.size),
                 target: 'probingSurvivors',
                 actions: withEvent('noteWanted'),
               },

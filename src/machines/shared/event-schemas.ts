@@ -167,7 +167,7 @@ const fields: Fields = {
   'members.healthy': { taskIds: list(text) },
   'members.listed': { listed: list(record({ id: text, name: text, peerUrls: list(text), isLearner: flag })) },
   'members.wanted': {
-    wanted: list(record({ taskId: text, address: text, started: flag, healthy: flag })),
+    wanted: list(record({ taskId: text, address: text, started: flag, healthy: flag }, { isSilent: { const: true } })),
     spared: list(record({ taskId: text, address: text, healthy: flag })),
     endpoints: list(node),
     formed: flag,

@@ -49,20 +49,22 @@ test('if an initial member dies before the daemon has seen the first election, t
 
 for (const activeDaemon of [false, true])
   test(`if all hosts lose power during the bootstrap, ${activeDaemon ? 'the next' : 'the'} daemon asks for a recovery`, async () => {
-    const world = new SimWorld({ seed: 1, size: 3, agents: 3 });
-    world.startDaemon();
-    followAdvice(world);
-    assert.ok(await world.run(60_000, () => haveAllStarted(world)));
-    for (const [k, agent] of [...world.mesos.agents.values()].entries()) {
-      const roles = { activeDaemon: activeDaemon && k === 0, leadingMaster: k === 0, storeLeader: false };
-      const restore = loseHost(world, world.random, agent.agentId, 'power cut', roles);
-      world.deadAgents.add(agent.agentId);
-      agent.isUp = false;
-      world.clock.setTimeout(restore, 5_000);
+    for (let seed = 1; seed <= 5; seed += 1) {
+      const world = new SimWorld({ seed, size: 3, agents: 3 });
+      world.startDaemon();
+      followAdvice(world);
+      assert.ok(await world.run(60_000, () => haveAllStarted(world)));
+      for (const [k, agent] of [...world.mesos.agents.values()].entries()) {
+        const roles = { activeDaemon: activeDaemon && k === 0, leadingMaster: k === 0, storeLeader: false };
+        const restore = loseHost(world, world.random, agent.agentId, 'power cut', roles);
+        world.deadAgents.add(agent.agentId);
+        agent.isUp = false;
+        world.clock.setTimeout(restore, 5_000);
+      }
+      assert.ok(await world.run(150_000, () => world.isHealthy()), world.violations[0] ?? world.failedCheck() ?? '');
+      assert.equal(world.eventsOf('etcd.all_members_lost').length, 1);
+      world.end();
     }
-    assert.ok(await world.run(150_000, () => world.isHealthy()), world.violations[0] ?? world.failedCheck() ?? '');
-    assert.equal(world.eventsOf('etcd.all_members_lost').length, 1);
-    world.end();
   });
 
 /** A world in which all members have responded, but the daemon has seen no leader. Only some seeds pass through that state. */
@@ -145,7 +147,7 @@ for (const isTakenOver of [false, true])
     world.etcd.step(world.leader, 'key', () => 'value');
     await world.run(200_000, () => false);
     assert.deepEqual(world.violations, []);
-    assert.deepEqual(world.etcd.livingMembers(world.name), initial);
+    assert.deepEqual(world.etcd.livingMembers(world.name)?.toSorted(), initial.toSorted());
     world.healAll();
     assert.ok(await world.run(150_000, () => world.isHealthy()), world.violations[0] ?? world.failedCheck() ?? '');
     assert.equal(world.truth()?.keys.get('key'), 'value');
