@@ -68,6 +68,7 @@ export function defineRecoveryActors({ etcd, shell, store }: Pick<Ports, 'etcd' 
       shell.saveDeadMember(reader, taskId, signal),
     ),
     saveSurvivor: effect<void, ChosenSurvivor>((survivor) => store.saveSurvivor(survivor)),
+    acceptSnapshot: effect<void, undefined>(() => store.forgetServed()),
     forceNewCluster: effect<string, ReachableNode & { leaves: string | null }>(({ leaves, ...node }, signal) =>
       shell.rebuildEtcd(node, leaves, signal),
     ),

@@ -69,8 +69,9 @@ export interface ClusterStore {
   saveSurvivor(survivor: ChosenSurvivor): Promise<void>;
   /** The survivor that the latest recovery of etcd chose; `null` if there was none. */
   readSurvivor(): Promise<ChosenSurvivor | null>;
-  /** Whether a route has been opened since the last `erase`. */
+  /** Whether a route has been opened since the last `erase` or `forgetServed`. */
   hasServed(): Promise<boolean>;
+  forgetServed(): Promise<void>;
   /** Reads the route. For the active daemon the result is final: none of its earlier, timed-out writes can still take effect. */
   readRoute(): Promise<JupyterRoute>;
   /**

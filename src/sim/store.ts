@@ -252,6 +252,7 @@ export class SimStore {
       saveSurvivor: (survivor) => write(() => void (this.survivors = [...this.survivors, survivor])),
       readSurvivor: () => call(() => this.survivors.at(-1) ?? null),
       hasServed: () => call(() => this.hasServed),
+      forgetServed: () => write(() => void (this.hasServed = false)),
       readRoute: () => call(() => this.route),
       replaceRoute: (expected, next) =>
         write(() => {

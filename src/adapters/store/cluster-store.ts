@@ -109,6 +109,7 @@ export function createClusterStore(options: ClusterStoreOptions): ClusterStore &
     saveSurvivor: (survivor) => put(key.survivor, survivor),
     readSurvivor: () => etcd.get(key.survivor).then((entry) => entry && readValue(entry, parseSurvivor), unreachable),
     hasServed: () => etcd.get(key.served).then((entry) => entry !== null, unreachable),
+    forgetServed: () => write([{ delete: key.served }]),
 
     async erase() {
       for (;;) {

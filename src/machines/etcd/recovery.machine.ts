@@ -62,6 +62,7 @@ export const recoveryMachine = setup({
   actors: {
     surveyMembers: promiseSlot<RecoverySurvey, { endpoints: readonly ReachableNode[]; needsUsage: boolean }>('surveyMembers'),
     saveSurvivor: promiseSlot<void, ChosenSurvivor>('saveSurvivor'),
+    acceptSnapshot: promiseSlot<void, undefined>('acceptSnapshot'),
     /** Resolves to the last revision that the survivor held. */
     forceNewCluster: promiseSlot<string, ReachableNode & { leaves: string | null }>('forceNewCluster'),
   },
@@ -81,6 +82,7 @@ export const recoveryMachine = setup({
     isOtherSurvivor: ({ context: { confirmation } }, other: Confirmation) =>
       confirmation === null || confirmedIn(other) !== confirmedIn(confirmation),
     mayForce: ({ context }) => planOf(context).step.kind === 'force',
+    isDiscardConfirmed: ({ context }) => planOf(context).step.kind === 'discard' && context.confirmation !== null,
     mayDiscard: ({ context }) => planOf(context).step.kind === 'discard',
   },
   delays: delaysOf('rebuildMs', 'storeMs', 'surveyMs'),
@@ -122,6 +124,7 @@ export const recoveryMachine = setup({
     choosingStep: {
       always: [
         { guard: 'mayForce', target: 'savingSurvivor', actions: 'announceLoss' },
+        { guard: 'isDiscardConfirmed', target: 'acceptingSnapshot' },
         { guard: 'mayDiscard', target: 'noSurvivor', actions: 'announceLoss' },
         { target: 'deferred' },
       ],
@@ -135,6 +138,13 @@ export const recoveryMachine = setup({
         onDone: 'forcingNewCluster',
         onError,
       },
+      on: { 'quorum.regained': 'unnecessary' },
+      after: { storeMs: onTimeout },
+    },
+    acceptingSnapshot: {
+      meta: waiting('the infra etcd to store the confirmation', advice.infraEtcd),
+      description: 'The next bootstrap would otherwise ask again before it starts from the snapshot.',
+      invoke: { id: 'acceptSnapshot', src: 'acceptSnapshot', onDone: { target: 'noSurvivor', actions: 'announceLoss' }, onError },
       on: { 'quorum.regained': 'unnecessary' },
       after: { storeMs: onTimeout },
     },

@@ -272,6 +272,8 @@ function cases(makeWorld: () => Promise<World>): void {
     const store = await activate(world.daemon());
     const current = await world.until(store.readRoute());
     const open = opening(current, target);
+    await world.until(store.forgetServed());
+    assert.equal(await world.until(store.hasServed()), false);
     await world.until(store.replaceRoute(current, open));
     await world.until(store.saveIntent(intent('t9')));
     const secret = await world.until(store.secret('kept', () => Promise.resolve('x')));

@@ -49,6 +49,7 @@ describeStatechart(recoveryMachine, {
   answers: {
     surveyMembers: () => [...surveys, { ...surveys[0], hasQuorum: true }],
     saveSurvivor: () => [undefined],
+    acceptSnapshot: () => [undefined],
     forceNewCluster: () => ['5'],
   },
   requireComplete: true,
