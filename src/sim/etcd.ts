@@ -279,7 +279,8 @@ export class SimEtcd {
       token: `${cluster.token} of ${taskId}`,
       origin: cluster,
       processes: new Set(),
-      members: cluster.members.filter(({ id }) => id === process.memberId),
+      // Its own log counts, which may lack its removal.
+      members: [{ id: process.memberId, name: taskId, peerUrls: [peerUrlOf(process.address)], isLearner: false }],
       log: process.log,
       leader: null,
       election: null,

@@ -324,6 +324,16 @@ test('an initial member is not killed while the others are unreachable, because 
 
 const falseAlarms: readonly Regression[] = [
   {
+    what: 'a survivor that never learned of its removal is the voter of the cluster that is forced from it',
+    world: { seed: 800973, size: 3, agents: 3, gateways: 3, standbys: 0 },
+    strikes: [
+      { atMs: 2491, fault: 'drain', seed: 1576444752 },
+      { atMs: 314506, fault: 'lose-agent', seed: 1109915571 },
+      { atMs: 322122, fault: 'pause', seed: 1967319188 },
+      { atMs: 325643, fault: 'crash-survivor', seed: 1151351745 },
+    ],
+  },
+  {
     what: 'a container in which Jupyter cannot start has no ready standby that a planned move would prefer',
     world: { seed: 910260, size: 3, agents: 4, gateways: 1, standbys: 0 },
     strikes: [
