@@ -15,6 +15,7 @@ export function withOrderedWrites(store: ClusterStore): ClusterStore {
     saveIntent: (intent) => queues.add(`intent ${intent.taskId}`, () => store.saveIntent(intent)),
     deleteIntent: (taskId) => queues.add(`intent ${taskId}`, () => store.deleteIntent(taskId)),
     saveNames: (names) => queues.add('names', () => store.saveNames(names)),
+    saveCommands: (commands) => queues.add('commands', () => store.saveCommands(commands)),
     saveRollout: (rollout) => queues.add('rollout', () => store.saveRollout(rollout)),
     saveMarker: (marker) => queues.add('marker', () => store.saveMarker(marker)),
     saveSurvivor: (survivor) => queues.add('survivor', () => store.saveSurvivor(survivor)),
