@@ -167,6 +167,14 @@ function whyNotAutomatic({ members, listed, policy, chosen, chosenMember }: Fact
   };
   const later = others.find((other) => other.role === 'voter' && mayBeLater(other));
   if (later !== undefined) return confirm(`${survivor.taskId} was chosen earlier, but ${later.taskId} may have later writes`);
+  // The next survey may read it.
+  if (
+    survivor.log === undefined &&
+    others.some(
+      (other) => other.role === 'voter' && other.log && lagOf(survivor, other) === 'unknown' && other.clusterId === survivor.clusterId,
+    )
+  )
+    return confirm(`the log of ${survivor.taskId} cannot be read, and another member may have later writes`);
   const why = whyConfirmationIsNeeded(policy, survivor.usage ?? 'unknown');
   return why === null ? null : confirm(why);
 }

@@ -13,6 +13,14 @@ interface Regression {
 
 const regressions: readonly Regression[] = [
   {
+    what: 'a lagging survivor whose log could not be read is not preferred to one whose etcd has restarted',
+    world: { seed: 801001, size: 5, agents: 3, gateways: 1, standbys: 2 },
+    strikes: [
+      { atMs: 22999, fault: 'partition', seed: 1070769567 },
+      { atMs: 32765, fault: 'crash-survivor', seed: 1835737593 },
+    ],
+  },
+  {
     what: 'an intent that is being stored during a resize does not make the next daemon kill the container of its slot',
     world: { seed: 360003210, size: 3, agents: 3, gateways: 3, standbys: 0 },
     strikes: [
