@@ -26,7 +26,7 @@ RUN ln -s /opt/regent/regent /usr/local/bin/regent \
   && export REGENT_CACHE=/var/tmp/regent \
   && regent --version \
   && /opt/regent/node_modules/.bin/node --eval \
-    "import { installNeeds } from '/opt/regent/src/provision/needs/install.ts'; await installNeeds({ page: true }, console.error)" \
+    "import { installNeeds } from '/opt/regent/src/host/needs/install.ts'; await installNeeds({ page: true }, console.error)" \
   && rm -rf /var/tmp/regent /root/.cache
 
 # A new volume takes this mode, which the setting `storage` requires.

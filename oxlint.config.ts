@@ -1,6 +1,8 @@
 /** Lint rules for imports between modules, and for the use of clocks, randomness and I/O. CONTRIBUTING.md gives the reasons. */
 import { defineConfig, type OxlintOverride } from 'oxlint';
 
+const belowOperations = ['storage', 'host', 'daemon', 'config', 'api', 'machines', 'ports', 'domain', 'util'];
+
 /** For each module under src/, the other modules that it may import. */
 const mayImport: Record<string, readonly string[]> = {
   domain: [],
@@ -14,32 +16,16 @@ const mayImport: Record<string, readonly string[]> = {
   adapters: ['ports', 'domain', 'protocols', 'util'],
   composition: ['machines', 'actors', 'ports'],
   sim: ['ports', 'domain', 'composition'],
-  embedded: ['protocols', 'util'],
+  'stand-ins': ['protocols', 'util'],
   gateway: ['domain', 'protocols', 'util'],
   inspector: ['domain', 'protocols', 'util'],
-  demo: ['sim', 'inspector'],
-  'lab-runner': ['labs', 'inspector', 'domain', 'util'],
   api: ['domain', 'util'],
-  provision: ['adapters', 'domain', 'util'],
-  verify: ['api', 'ports', 'adapters', 'machines', 'domain', 'util'],
-  daemon: ['api', 'composition', 'machines', 'adapters', 'inspector', 'provision', 'ports', 'domain', 'util'],
-  targets: ['provision', 'verify', 'daemon', 'config', 'api', 'labs', 'machines', 'ports', 'adapters', 'protocols', 'domain', 'util'],
-  cli: [
-    'targets',
-    'provision',
-    'verify',
-    'daemon',
-    'config',
-    'api',
-    'inspector',
-    'demo',
-    'lab-runner',
-    'labs',
-    'machines',
-    'ports',
-    'domain',
-    'util',
-  ],
+  host: ['adapters', 'domain', 'util'],
+  storage: ['host', 'config', 'adapters', 'domain', 'util'],
+  daemon: ['api', 'composition', 'machines', 'adapters', 'inspector', 'host', 'ports', 'domain', 'util'],
+  operations: [...belowOperations, 'protocols', 'adapters'],
+  modes: ['operations', ...belowOperations, 'labs', 'protocols', 'adapters'],
+  cli: ['modes', 'operations', ...belowOperations, 'inspector', 'labs'],
 };
 /** For each module, the further modules from which it may import types only. */
 const mayImportTypes: Record<string, readonly string[]> = { machines: ['ports'], inspector: ['machines'] };
@@ -47,12 +33,15 @@ const mayImportTypes: Record<string, readonly string[]> = { machines: ['ports'],
 const mayImportPaths: Record<string, string> = {
   domain: 'util/ipv4.ts',
   protocols: 'util/ipv4.ts',
-  embedded: 'adapters/clients',
+  'stand-ins': 'adapters/clients',
   gateway: 'adapters/clients',
-  targets: 'sim/random.ts',
+  modes: 'sim/random.ts',
+  cli: 'sim/demo',
 };
 /** The modules that may import the inspector package. */
-const knowInspector = ['inspector', 'demo', 'lab-runner', 'daemon', 'cli'];
+const knowInspector = ['inspector', 'daemon', 'cli'];
+/** The folders that run a deterministic module for a user, with a real clock, and the modules that each may import besides its own. */
+const runners: Record<string, readonly string[]> = { 'sim/demo': ['inspector'], 'labs/runner': ['inspector', 'domain', 'util'] };
 
 /** Deterministic modules without I/O: the same input always gives the same output. */
 const pure = ['domain', 'machines', 'labs'];
@@ -155,13 +144,17 @@ function importPatterns(module: string): Pattern[] {
   const partly = path?.replace(/\/.*/, '');
   const forbidden = Object.keys(mayImport).filter((other) => ![module, partly, ...allowed, ...types].includes(other));
   // A subfolder may share a module's name (a statechart's `./gateway/setup.ts`), so match only imports that start with `../`.
-  const up = module === 'composition' ? '^(\\.\\.?/)+' : '^(\\./)?(\\.\\./)+';
+  // Every statechart is in a subfolder, so `../storage/` is a statechart too.
+  const up = { composition: '^(\\.\\.?/)+', machines: '^(\\.\\./){2,}' }[module] ?? '^(\\./)?(\\.\\./)+';
   const message = `src/${module} may import only: ${[...allowed, ...(path === undefined ? [] : [path]), 'itself'].join(', ')}.`;
   return [
     { regex: `${up}(${forbidden.join('|')})(/|\\.ts$)`, message },
     ...(path === undefined ? [] : [{ group: [`**/${partly}/**`, `!**/${path}`, `!**/${path}/**`], message }]),
     ...types.map((other) => ({ regex: `${up}${other}/`, allowTypeImports: true, message: `Import only types of src/${other}.` })),
     ...(knowInspector.includes(module) ? [] : [{ regex: '^#inspector/', allowTypeImports: module === 'machines', message }]),
+    ...Object.keys(runners)
+      .filter((runner) => runner.startsWith(`${module}/`))
+      .map((runner) => ({ regex: `^(\\.\\.?/)+${runner.slice(module.length + 1)}/`, message: `Only commands import src/${runner}.` })),
     ...(module in accessesFiles ? noFileAccess : []),
     ...(pure.includes(module) ? [{ regex: '^(node:|fs$|os$|net$|http$|timers)', message: 'I/O is done by actors.' }] : []),
     ...(clockless.includes(module) ? [{ regex: '^node:(timers|perf_hooks)', message: 'Time comes from the injected clock.' }] : []),
@@ -212,6 +205,22 @@ const layers: OxlintOverride[] = [
   })),
 ];
 
+const runnerRules = Object.entries(runners).map(([runner, allowed]): OxlintOverride => {
+  const forbidden = Object.keys(mayImport).filter((other) => !allowed.includes(other));
+  const pattern = {
+    regex: `^\\.\\./\\.\\./(${forbidden.join('|')})(/|\\.ts$)`,
+    message: `src/${runner} may also import only: ${allowed.join(', ')}.`,
+  };
+  return {
+    files: [`src/${runner}/**`],
+    rules: {
+      'no-restricted-imports': ['error', { patterns: [pattern] }],
+      'no-restricted-globals': 'off',
+      'no-restricted-properties': 'off',
+    },
+  };
+});
+
 const modes = ['local', 'servers', 'external'];
 /** The files that decide which mode a command line or a daemon is in. */
 const dispatchers = ['selection', 'find-target', 'daemon-mode'];
@@ -223,19 +232,19 @@ const commandsOfMode: Record<string, readonly string[]> = {
 };
 
 const noModeBut = (own?: string): Pattern => ({
-  regex: `^(\\.\\.?/)+(targets/)?(${modes.filter((mode) => mode !== own).join('|')})/`,
+  regex: `^(\\.\\.?/)+(modes/)?(${modes.filter((mode) => mode !== own).join('|')})/`,
   message: 'Use the Target interface, or move shared code out of that mode.',
 });
 const noSelection: Pattern = { regex: '/selection\\.ts$', importNames: ['selectCluster'], message: 'Use the Target interface.' };
 
-const targets: OxlintOverride[] = [
-  restrict(['src/targets/**'], 'targets', noModeBut(), noSelection),
-  restrict([`src/targets/{${dispatchers.join(',')}}.ts`], 'targets'),
+const modeRules: OxlintOverride[] = [
+  restrict(['src/modes/**'], 'modes', noModeBut(), noSelection),
+  restrict([`src/modes/{${dispatchers.join(',')}}.ts`], 'modes'),
   restrict(['src/cli/**'], 'cli', noModeBut()),
   restrict(['src/cli/commands/**'], 'cli', noModeBut(), noSelection),
   restrict(['src/cli/host-service/main.ts'], 'cli', noModeBut('servers')),
   ...Object.entries(commandsOfMode).flatMap(([mode, commands]) => [
-    restrict([`src/targets/${mode}/**`], 'targets', noModeBut(mode), noSelection),
+    restrict([`src/modes/${mode}/**`], 'modes', noModeBut(mode), noSelection),
     restrict(
       commands.map((command) => `src/cli/commands/${command}.ts`),
       'cli',
@@ -299,5 +308,5 @@ export default defineConfig({
     'typescript/no-misused-promises': 'error',
     'unicorn/prefer-node-protocol': 'error',
   },
-  overrides: [...layers, ...targets, packages, entryPoints, page],
+  overrides: [...layers, ...runnerRules, ...modeRules, packages, entryPoints, page],
 });

@@ -2,9 +2,9 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { shellQuote } from '../src/util/shell.ts';
-import { observeRoles } from '../src/verify/chaos/faults.ts';
-import { execIn } from '../src/verify/cluster-view.ts';
-import { openChaosCluster } from '../src/targets/local/chaos/cluster.ts';
+import { observeRoles } from '../src/operations/verify/chaos/faults.ts';
+import { execIn } from '../src/operations/verify/cluster-view.ts';
+import { openChaosCluster } from '../src/modes/local/chaos/cluster.ts';
 import { comparedRow, type Subject } from './compare.ts';
 import { spread, withCluster } from './own-cluster.ts';
 import { inOrderOf, roundsOr } from './rounds.ts';

@@ -1,12 +1,12 @@
 /** How long rewriting a file blocks after the agent of a container that is writing to it is cut off. */
 import { waitUntil } from '../src/util/wait.ts';
-import { observeRoles } from '../src/verify/chaos/faults.ts';
-import { checkConditions } from '../src/verify/conditions.ts';
-import { allPass } from '../src/verify/chaos/quick-check.ts';
-import { execIn } from '../src/verify/cluster-view.ts';
-import type { ChaosCluster } from '../src/verify/chaos/cluster.ts';
-import { openChaosCluster } from '../src/targets/local/chaos/cluster.ts';
-import { fullPartition } from '../src/verify/chaos/cluster.ts';
+import { observeRoles } from '../src/operations/verify/chaos/faults.ts';
+import { checkConditions } from '../src/operations/verify/conditions.ts';
+import { allPass } from '../src/operations/verify/chaos/quick-check.ts';
+import { execIn } from '../src/operations/verify/cluster-view.ts';
+import type { ChaosCluster } from '../src/operations/verify/chaos/cluster.ts';
+import { openChaosCluster } from '../src/modes/local/chaos/cluster.ts';
+import { fullPartition } from '../src/operations/verify/chaos/cluster.ts';
 import { replicatedStorage, spread, withCluster } from './own-cluster.ts';
 import type { Row } from './run.ts';
 

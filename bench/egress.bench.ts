@@ -1,7 +1,7 @@
 /** A download and small queries from a container, against the same programs in the host's network. The servers are one link away. */
 import assert from 'node:assert/strict';
 import { globSync } from 'node:fs';
-import { readStatusOf } from '../src/targets/local/access/api.ts';
+import { readStatusOf } from '../src/modes/local/access/api.ts';
 import { command } from '../src/util/process.ts';
 import { DataHost, salesSql } from '../test/support/data-servers.ts';
 import { startPostgres } from '../test/support/postgres.ts';

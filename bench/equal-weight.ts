@@ -1,7 +1,7 @@
 /** A local cluster's processes share one CPU weight. A baseline gets the same cgroups, so that other load slows both alike. Needs root. */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { containersCgroup, createCpuGroups, hierarchies, removeCgroups, clusterCgroup } from '../src/targets/local/host/cgroups.ts';
+import { containersCgroup, createCpuGroups, hierarchies, removeCgroups, clusterCgroup } from '../src/modes/local/host/cgroups.ts';
 import { deferCleanup } from './cleanup.ts';
 
 /** Gives this process and those that it starts the same weight, and returns the control group for a baseline's containers. */

@@ -1,7 +1,7 @@
 /** Everyday jobs on three test hosts: their times, and their requests to the bricks. */
 import assert from 'node:assert/strict';
 import { setTimeout as delay } from 'node:timers/promises';
-import { staleLimitMs } from '../src/provision/storage.ts';
+import { staleLimitMs } from '../src/storage/gluster.ts';
 import { withDeployment, type Deployed } from './deployed.ts';
 import { loadJobs, notebook, sizes, slowdown, timeListing, timeRequest } from './everyday/jobs.ts';
 import { meterOf } from './everyday/server-meter.ts';

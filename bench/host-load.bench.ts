@@ -4,7 +4,7 @@ import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { availableParallelism } from 'node:os';
 import { setTimeout as pause } from 'node:timers/promises';
-import { runCell } from '../src/verify/jupyter-probe.ts';
+import { runCell } from '../src/operations/verify/jupyter-probe.ts';
 import { deferCleanup } from './cleanup.ts';
 import { comparedRow } from './compare.ts';
 import { withCluster, type OwnCluster } from './own-cluster.ts';

@@ -5,7 +5,7 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { hierarchies } from '../src/targets/local/host/cgroups.ts';
+import { hierarchies } from '../src/modes/local/host/cgroups.ts';
 import { command } from '../src/util/process.ts';
 import { TestHost, thisCheckout } from '../test/servers/hosts/test-host.ts';
 import type { Row } from './run.ts';

@@ -3,13 +3,13 @@ import { once } from 'node:events';
 import { setTimeout as delay } from 'node:timers/promises';
 import { WebSocket } from 'ws';
 import { waitUntil } from '../src/util/wait.ts';
-import { runCell } from '../src/verify/jupyter-probe.ts';
+import { runCell } from '../src/operations/verify/jupyter-probe.ts';
 import type { GatewayClient } from '../src/adapters/gateway-client.ts';
 import { ApiClient } from '../src/api/client.ts';
-import { readClusterFiles, socketPath } from '../src/targets/local/access/cluster-files.ts';
+import { readClusterFiles, socketPath } from '../src/modes/local/access/cluster-files.ts';
 import { isOperational } from '../src/domain/monitoring/status.ts';
-import { servicesFolder } from '../src/targets/local/description.ts';
-import { servicePid } from '../src/targets/local/host/services.ts';
+import { servicesFolder } from '../src/modes/local/description.ts';
+import { servicePid } from '../src/modes/local/host/services.ts';
 import { deferCleanup } from './cleanup.ts';
 import { steadyLoad, type LoadResult } from './steady-load.ts';
 

@@ -5,7 +5,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { ApiClient } from '../src/api/client.ts';
 import { jobRoutes } from '../src/api/routes/jobs.ts';
 import { isActive, type JobRun } from '../src/domain/jobs/job.ts';
-import { readClusterFiles, socketPath } from '../src/targets/local/access/cluster-files.ts';
+import { readClusterFiles, socketPath } from '../src/modes/local/access/cluster-files.ts';
 import { command } from '../src/util/process.ts';
 import { provideWheels } from '../test/fixtures/wheels.ts';
 import { writeNotebook } from '../test/support/job-notebooks.ts';

@@ -7,7 +7,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { Agent, request, type IncomingMessage } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { registerPath, reportPath, type Registration, type ToAgent } from '../src/embedded/mesos/agent-protocol.ts';
+import { registerPath, reportPath, type Registration, type ToAgent } from '../src/stand-ins/mesos/agent-protocol.ts';
 import { decode, encode, mediaTypes, type Message } from '../src/protocols/mesos/codec.ts';
 import { RecordDecoder } from '../src/protocols/record-io.ts';
 import { freePort } from './free-port.ts';
@@ -163,7 +163,7 @@ async function runWorkload(master: string): Promise<number> {
 export default async function mesosMaster(): Promise<readonly { what: string; measured: string; ratio: number; atLeast: number }[]> {
   const folder = mkdtempSync(join(tmpdir(), 'regent-bench-'));
   const port = await freePort();
-  const program = join(import.meta.dirname, '../src/embedded/mesos/master.ts');
+  const program = join(import.meta.dirname, '../src/stand-ins/mesos/master.ts');
   const master = spawn(process.execPath, [program, '--ip', '127.0.0.1', '--port', String(port), '--work-dir', folder], {
     stdio: ['ignore', 'pipe', 'inherit'],
   });

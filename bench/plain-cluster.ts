@@ -5,8 +5,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
 import { promisify } from 'node:util';
-import { nodeImage } from '../src/provision/image/image.ts';
-import { mountPointsUnder } from '../src/targets/local/host/mounts.ts';
+import { nodeImage } from '../src/host/image/image.ts';
+import { mountPointsUnder } from '../src/modes/local/host/mounts.ts';
 import { deferCleanup } from './cleanup.ts';
 
 const script = join(import.meta.dirname, 'plain-cluster.sh');

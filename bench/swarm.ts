@@ -6,9 +6,9 @@ import { chmodSync, existsSync, mkdirSync, mkdtempSync, readFileSync, writeFileS
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { chooseNet } from '../src/domain/egress/own-networks.ts';
-import { parseRoutes } from '../src/targets/local/network/addresses.ts';
-import { nodeImage } from '../src/provision/image/image.ts';
-import { removeFolder } from '../src/targets/local/host/mounts.ts';
+import { parseRoutes } from '../src/modes/local/network/addresses.ts';
+import { nodeImage } from '../src/host/image/image.ts';
+import { removeFolder } from '../src/modes/local/host/mounts.ts';
 import { command, tryCommand } from '../src/util/process.ts';
 import { waitUntil } from '../src/util/wait.ts';
 import { deferCleanup } from './cleanup.ts';

@@ -1,5 +1,5 @@
 import { setTimeout as pause } from 'node:timers/promises';
-import { runCell } from '../src/verify/jupyter-probe.ts';
+import { runCell } from '../src/operations/verify/jupyter-probe.ts';
 
 const retryMs = 10;
 const timeoutMs = 120_000;

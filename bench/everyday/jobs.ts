@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { globSync, readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
-import { baseLocks, cacheDirectory } from '../../src/provision/image/image.ts';
-import { fetchWheels } from '../../src/provision/image/wheels.ts';
+import { baseLocks, cacheDirectory } from '../../src/host/image/image.ts';
+import { fetchWheels } from '../../src/host/image/wheels.ts';
 import type { JupyterClient } from '../../test/servers/hosts/site/jupyter-client.ts';
 
 const { REGENT_FILES = 10_000, REGENT_REPOSITORY_FILES = 500 } = process.env;

@@ -1,7 +1,7 @@
 /** What a job costs on test hosts, besides time. */
 import { readFileSync } from 'node:fs';
-import { glusterLayout } from '../../src/targets/servers/parts/gluster/layout.ts';
-import { hostPaths } from '../../src/targets/servers/paths.ts';
+import { glusterLayout } from '../../src/modes/servers/parts/gluster/layout.ts';
+import { hostPaths } from '../../src/modes/servers/paths.ts';
 import { command } from '../../src/util/process.ts';
 import type { DeployedCluster } from '../../test/servers/hosts/site/deployed-cluster.ts';
 import { requestsSent } from '../share-requests.ts';

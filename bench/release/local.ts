@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { ApiClient } from '../../src/api/client.ts';
-import { socketPath } from '../../src/targets/local/access/cluster-files.ts';
+import { socketPath } from '../../src/modes/local/access/cluster-files.ts';
 import { JupyterClient } from '../../test/servers/hosts/site/jupyter-client.ts';
 import { thisCheckout } from '../../test/servers/hosts/test-host.ts';
 import { deferCleanup } from '../cleanup.ts';

@@ -34,7 +34,7 @@ export async function selectedOutput(output: Output, options: Options, environme
     err: (text) => output.err(select(text)),
   };
   // Commands such as `up` take only a name.
-  const name = await import('../targets/selection.ts')
+  const name = await import('../modes/selection.ts')
     .then(({ selectCluster }) => selectCluster(options, environment).name)
     .catch(() => undefined);
   return namedOutput(selected, { name }, environment);

@@ -6,11 +6,11 @@ import { nameOfTask } from '../domain/containers/find-container.ts';
 import { adviceFor, isQuorumLost } from '../domain/etcd/quorum-advice.ts';
 import { describeActiveDaemon, standbyAdvice } from '../domain/monitoring/standby.ts';
 import type { ClusterStatus, ContainerStatus } from '../domain/monitoring/status.ts';
-import { daysSince } from '../provision/image/age.ts';
-import { deploymentLines, hostTable } from '../targets/status/hosts-text.ts';
-import { describeKernelWait } from '../targets/operations/kernel-wait.ts';
+import { daysSince } from '../host/image/age.ts';
+import { deploymentLines, hostTable } from '../operations/status/hosts-text.ts';
+import { describeKernelWait } from '../operations/kernel-wait.ts';
 import { table } from '../util/output.ts';
-import { describeShare, type Role, type StatusReport, type Versions } from '../targets/status/report.ts';
+import { describeShare, type Role, type StatusReport, type Versions } from '../operations/status/report.ts';
 
 /**
  * Formats the output of `regent status`.

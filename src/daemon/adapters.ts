@@ -11,7 +11,7 @@ import { infraEtcdFrom } from '../adapters/store/infra-etcd.ts';
 import { snapshotKey } from '../adapters/store/key-file.ts';
 import { identityKeyOf } from '../adapters/store/login-key.ts';
 import type { ClusterContext } from '../machines/cluster/context.ts';
-import { findObstacles } from '../provision/open-agents.ts';
+import { findObstacles } from '../host/open-agents.ts';
 import { frameworkOf } from './framework.ts';
 import { egressInEffect, type DaemonSettings } from './settings.ts';
 import { openTokens, type Secrets, type Tokens } from './tokens.ts';

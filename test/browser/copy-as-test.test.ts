@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
-import { startDemo } from '../../src/demo/start.ts';
+import { startDemo } from '../../src/sim/demo/start.ts';
 import { openBrowser, Visitor } from './visitor.ts';
 
 test('the clicked faults are copied as a test that passes, or downloaded if the clipboard is refused', async (t) => {

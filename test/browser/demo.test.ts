@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import type { Browser } from 'playwright-core';
-import { startDemo } from '../../src/demo/start.ts';
+import { startDemo } from '../../src/sim/demo/start.ts';
 import { faults } from '../../src/sim/faults.ts';
 import { handleOf, openBrowser, Visitor } from './visitor.ts';
 

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import type { Browser } from 'playwright-core';
-import { startLab } from '../../src/lab-runner/live-lab.ts';
+import { startLab } from '../../src/labs/runner/live-lab.ts';
 import { protocols } from '../../src/labs/labs.ts';
 import { openBrowser, Visitor } from './visitor.ts';
 

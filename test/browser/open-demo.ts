@@ -1,7 +1,7 @@
 /** Opens a healthy demo whose clock only the test advances. */
 import assert from 'node:assert/strict';
 import type { Browser, BrowserContextOptions } from 'playwright-core';
-import { startDemo } from '../../src/demo/start.ts';
+import { startDemo } from '../../src/sim/demo/start.ts';
 import { until } from '../support/deadline.ts';
 import { Visitor } from './visitor.ts';
 

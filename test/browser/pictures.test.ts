@@ -8,7 +8,7 @@ import { copyFileSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import type { Page } from 'playwright-core';
-import { startDemo } from '../../src/demo/start.ts';
+import { startDemo } from '../../src/sim/demo/start.ts';
 import { handleOf, openBrowser, Visitor } from './visitor.ts';
 
 const root = join(import.meta.dirname, '../..');

@@ -1,7 +1,7 @@
 /** A leader kill in the Statechart and Sequence views of the demo. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { startDemo } from '../../src/demo/start.ts';
+import { startDemo } from '../../src/sim/demo/start.ts';
 import { openBrowser, Visitor } from './visitor.ts';
 
 test('a leader kill shows every state that was passed, live and in replay, and the failover reads from top to bottom', async (context) => {

@@ -7,7 +7,7 @@ import { describe, test, type TestContext } from 'node:test';
 import { ApiClient } from '../../src/api/client.ts';
 import { DaemonGroup, type Dial } from '../../src/api/failover.ts';
 import { rotateKeys } from '../../src/api/routes/keys.ts';
-import { takeSnapshot } from '../../src/targets/operations/etcd-operations.ts';
+import { takeSnapshot } from '../../src/operations/etcd-operations.ts';
 
 /** `null` is a host that is down. */
 async function daemons(t: TestContext, first: number, handlers: readonly (RequestListener | null)[]) {

@@ -17,7 +17,7 @@ import { ApiClient } from '../../src/api/client.ts';
 import { maxBodyBytes } from '../../src/api/route.ts';
 import { issueCredentials, openSshTunnel, revokeCredentials } from '../../src/api/routes/access.ts';
 import { readLog } from '../../src/api/routes/diagnostics.ts';
-import { cacheDirectory } from '../../src/provision/image/image.ts';
+import { cacheDirectory } from '../../src/host/image/image.ts';
 import { tryCommand } from '../../src/util/process.ts';
 import { checkedRequest, descriptionText } from '../support/api/conformance.ts';
 import { assertRefused, freeAddress, main, regent, start, tryRegent, type Background } from '../support/api/processes.ts';

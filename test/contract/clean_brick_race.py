@@ -12,7 +12,7 @@ import signal
 import sys
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).parents[2] / "src/provision"))
+sys.path.insert(0, str(Path(__file__).parents[2] / "src/storage"))
 from gluster_guards import clean_brick  # noqa: E402
 
 CREATE = {"file": Path.touch, "folder": Path.mkdir, "link": lambda path: path.symlink_to("target")}

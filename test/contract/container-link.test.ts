@@ -5,8 +5,8 @@ import { test } from 'node:test';
 import { command } from '../../src/util/process.ts';
 import { skipUnless } from '../support/prerequisites.ts';
 
-const dataplane = join(import.meta.dirname, '../../src/embedded/calico/cni/dataplane.ts');
-const configureMesh = join(import.meta.dirname, '../../src/targets/servers/parts/scripts/configure-mesh.sh');
+const dataplane = join(import.meta.dirname, '../../src/stand-ins/calico/cni/dataplane.ts');
+const configureMesh = join(import.meta.dirname, '../../src/modes/servers/parts/scripts/configure-mesh.sh');
 const skip = skipUnless(process.getuid?.() === 0, 'needs root');
 
 /** Runs in namespaces of its own, with a veth pair in the place of WireGuard. Resolves to what the agent read from the container. */

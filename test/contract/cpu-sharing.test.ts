@@ -11,12 +11,12 @@ import {
   etcdCgroup,
   hierarchies,
   removeCgroups,
-} from '../../src/targets/local/host/cgroups.ts';
-import { servicesFolder } from '../../src/targets/local/description.ts';
-import { prioritizeEtcd } from '../../src/targets/local/host/cpu-priority.ts';
-import { Journal } from '../../src/targets/local/host/journal.ts';
-import { terminateProcesses } from '../../src/targets/local/host/processes.ts';
-import { awaitReady } from '../../src/targets/local/host/service-logs.ts';
+} from '../../src/modes/local/host/cgroups.ts';
+import { servicesFolder } from '../../src/modes/local/description.ts';
+import { prioritizeEtcd } from '../../src/modes/local/host/cpu-priority.ts';
+import { Journal } from '../../src/modes/local/host/journal.ts';
+import { terminateProcesses } from '../../src/modes/local/host/processes.ts';
+import { awaitReady } from '../../src/modes/local/host/service-logs.ts';
 import {
   addService,
   servicePid,
@@ -24,7 +24,7 @@ import {
   stopService,
   stopSupervisors,
   superviseServices,
-} from '../../src/targets/local/host/services.ts';
+} from '../../src/modes/local/host/services.ts';
 import { tryRead } from '../../src/util/files.ts';
 import { clusterName } from '../support/cluster-name.ts';
 import { until } from '../support/deadline.ts';

@@ -6,7 +6,7 @@ import { chmodSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
-import { runCell } from '../../src/verify/jupyter-probe.ts';
+import { runCell } from '../../src/operations/verify/jupyter-probe.ts';
 import { EgressReconciler, type EgressReconcilerOptions } from '../../src/adapters/egress/reconciler.ts';
 import { openEtcdAuthority } from '../../src/adapters/etcd/authority.ts';
 import { openAuthority } from '../../src/adapters/ssh/authority.ts';

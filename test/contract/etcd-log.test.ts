@@ -7,7 +7,7 @@ import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync }
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
-import { pythonDirectory } from '../../src/provision/image/image.ts';
+import { pythonDirectory } from '../../src/host/image/image.ts';
 import { command } from '../../src/util/process.ts';
 import { until } from '../support/deadline.ts';
 import { freePort } from '../support/free-ports.ts';

@@ -6,11 +6,11 @@ import assert from 'node:assert/strict';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
-import { activeEndpoints, compileRuleset } from '../../src/embedded/calico/felix/compile-ruleset.ts';
-import { interpret, mergeParameters, readLocalConfig } from '../../src/embedded/calico/felix/config.ts';
-import type { Snapshot } from '../../src/embedded/calico/felix/model.ts';
-import { readSnapshot } from '../../src/embedded/calico/felix/read-snapshot.ts';
-import { desiredRoutes, type Route } from '../../src/embedded/calico/felix/routes.ts';
+import { activeEndpoints, compileRuleset } from '../../src/stand-ins/calico/felix/compile-ruleset.ts';
+import { interpret, mergeParameters, readLocalConfig } from '../../src/stand-ins/calico/felix/config.ts';
+import type { Snapshot } from '../../src/stand-ins/calico/felix/model.ts';
+import { readSnapshot } from '../../src/stand-ins/calico/felix/read-snapshot.ts';
+import { desiredRoutes, type Route } from '../../src/stand-ins/calico/felix/routes.ts';
 
 const recordings = join(import.meta.dirname, 'recordings/calico');
 

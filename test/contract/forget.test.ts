@@ -8,7 +8,7 @@ import { createClusterStore } from '../../src/adapters/store/cluster-store.ts';
 import { initialRoute, opening } from '../../src/domain/jupyter/jupyter-route.ts';
 import type { ClusterStore } from '../../src/ports/cluster-store.ts';
 import { createEtcdJsonClient } from '../../src/adapters/clients/etcd-json.ts';
-import { deleteStaleRecords } from '../../src/targets/local/control-plane/stale-records.ts';
+import { deleteStaleRecords } from '../../src/modes/local/control-plane/stale-records.ts';
 import { stopEtcdProcess, eventually, spawnEtcd, type EtcdProcess } from './ports/real-etcd.ts';
 import { noEtcd } from './servers.ts';
 import { acquireLease } from '../support/daemon-lease.ts';

@@ -7,7 +7,7 @@ import { mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync
 import { dirname, join } from 'node:path';
 import { test } from 'node:test';
 import { loadImage } from '../../src/adapters/docker/load-image.ts';
-import { planArchive } from '../../src/provision/image/archive.ts';
+import { planArchive } from '../../src/host/image/archive.ts';
 import { command, tryCommand } from '../../src/util/process.ts';
 import { until } from '../support/deadline.ts';
 import { skipUnless } from '../support/prerequisites.ts';

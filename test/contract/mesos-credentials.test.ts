@@ -6,9 +6,9 @@ import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { readMesosAccess } from '../../src/adapters/mesos/access.ts';
 import { frameworkTasks } from '../../src/adapters/mesos/operator.ts';
-import { pongPath, registerPath, reportPath } from '../../src/embedded/mesos/agent-protocol.ts';
-import { readAuthHeaders } from '../../src/embedded/mesos/credentials.ts';
-import { createMesosCredentials } from '../../src/targets/local/control-plane/mesos-credentials.ts';
+import { pongPath, registerPath, reportPath } from '../../src/stand-ins/mesos/agent-protocol.ts';
+import { readAuthHeaders } from '../../src/stand-ins/mesos/credentials.ts';
+import { createMesosCredentials } from '../../src/modes/local/control-plane/mesos-credentials.ts';
 import { start, type Program } from './servers.ts';
 import { freePort } from '../support/free-ports.ts';
 import { until } from '../support/deadline.ts';
@@ -22,7 +22,7 @@ describe('a master with credentials', () => {
   before(async () => {
     const port = await freePort();
     url = `http://127.0.0.1:${port}`;
-    const program = join(import.meta.dirname, '../../src/embedded/mesos/master.ts');
+    const program = join(import.meta.dirname, '../../src/stand-ins/mesos/master.ts');
     const flags = ['--ip', '127.0.0.1', '--port', String(port), '--work-dir', join(folder, 'master'), '--credentials', credentials.all];
     master = start(process.execPath, [program, ...flags, '--agent-principal', 'agent']);
     await until('the master answers', () =>

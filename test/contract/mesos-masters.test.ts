@@ -8,7 +8,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { calls, createMesosClient, keepSubscribed, type KeptNews } from '../../src/adapters/mesos/index.ts';
 import type { Offer } from '../../src/protocols/mesos/generated/messages.ts';
 import { operations, xids } from '../../src/protocols/zookeeper/wire.ts';
-import { Election } from '../../src/embedded/mesos/election.ts';
+import { Election } from '../../src/stand-ins/mesos/election.ts';
 import { until } from '../support/deadline.ts';
 import { FakeZooKeeper } from './mesos-client/fake-zookeeper.ts';
 import { EventLog } from './mesos-client/event-log.ts';

@@ -9,7 +9,7 @@ import { daemonSettings } from '../../src/daemon/settings.ts';
 import type { SubscriptionEvent } from '../../src/domain/mesos/observations.ts';
 import { readSettings } from '../../src/domain/settings.ts';
 import type { MesosScheduler } from '../../src/ports/mesos.ts';
-import { requireSafeAgent } from '../../src/provision/open-agents.ts';
+import { requireSafeAgent } from '../../src/host/open-agents.ts';
 import { until } from '../support/deadline.ts';
 import { startAgents, type AgentKind } from '../support/mesos-agents.ts';
 import { EventLog } from './mesos-client/event-log.ts';

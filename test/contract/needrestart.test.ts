@@ -5,10 +5,10 @@ import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, test, type TestContext } from 'node:test';
-import { base } from '../../src/targets/servers/parts/base.ts';
-import { hostPaths } from '../../src/targets/servers/paths.ts';
+import { base } from '../../src/modes/servers/parts/base.ts';
+import { hostPaths } from '../../src/modes/servers/paths.ts';
 import { installFile } from '../../src/util/files.ts';
-import { deploymentOf, hostOf } from '../unit/targets/servers/engine-fixtures.ts';
+import { deploymentOf, hostOf } from '../unit/modes/servers/engine-fixtures.ts';
 
 function createRoot(t: TestContext): string {
   const root = mkdtempSync(join(tmpdir(), 'regent-needrestart-'));
@@ -36,7 +36,7 @@ function onServer(root: string) {
 }
 
 function withBootService(root: string) {
-  const module = join(import.meta.dirname, '../../src/targets/local/lifecycle/boot-service.ts');
+  const module = join(import.meta.dirname, '../../src/modes/local/lifecycle/boot-service.ts');
   writeFileSync(join(root, 'etc/systemctl'), '#!/bin/sh\n', { mode: 0o755 });
   const script = `mount --bind ${root}/etc /etc && PATH=/etc exec "$@"`;
   const call = (name: string) => () =>

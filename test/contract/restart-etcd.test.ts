@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
-import { rootfsDirectory } from '../../src/provision/image/image.ts';
+import { rootfsDirectory } from '../../src/host/image/image.ts';
 
 /** The exit races with runsv's next command, so one restart can pass by chance. */
 const restarts = 4;

@@ -13,7 +13,7 @@ function setUp(t: TestContext) {
   mkdirSync(join(logs, 'bricks'));
   return {
     logs,
-    rotate: () => command('bash', [join(import.meta.dirname, '../../src/provision/gluster_guards/rotate-logs.sh'), logs, '10']),
+    rotate: () => command('bash', [join(import.meta.dirname, '../../src/storage/gluster_guards/rotate-logs.sh'), logs, '10']),
   };
 }
 

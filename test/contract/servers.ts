@@ -5,7 +5,7 @@ import { existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { connect, createServer, type AddressInfo, type Server, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { cacheDirectory } from '../../src/provision/image/image.ts';
+import { cacheDirectory } from '../../src/host/image/image.ts';
 import { createEtcdJsonClient, type EtcdJsonClient } from '../../src/adapters/clients/etcd-json.ts';
 import { until } from '../support/deadline.ts';
 import { freePort } from '../support/free-ports.ts';

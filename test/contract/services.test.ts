@@ -3,11 +3,11 @@ import assert from 'node:assert/strict';
 import { chmodSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
-import { servicesFolder } from '../../src/targets/local/description.ts';
-import { findProgram } from '../../src/provision/checks/host.ts';
-import { terminateProcesses, processesWorkingIn } from '../../src/targets/local/host/processes.ts';
-import { awaitReady, logTail } from '../../src/targets/local/host/service-logs.ts';
-import { addService, stopSupervisors, startService, superviseServices } from '../../src/targets/local/host/services.ts';
+import { servicesFolder } from '../../src/modes/local/description.ts';
+import { findProgram } from '../../src/host/checks/host.ts';
+import { terminateProcesses, processesWorkingIn } from '../../src/modes/local/host/processes.ts';
+import { awaitReady, logTail } from '../../src/modes/local/host/service-logs.ts';
+import { addService, stopSupervisors, startService, superviseServices } from '../../src/modes/local/host/services.ts';
 import { until } from '../support/deadline.ts';
 import { skipUnless } from '../support/prerequisites.ts';
 

@@ -9,7 +9,7 @@ import { after, before, describe, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { followLeader } from '../../src/adapters/zookeeper/follow-leader.ts';
 import { RegentError } from '../../src/domain/errors.ts';
-import { Election } from '../../src/embedded/mesos/election.ts';
+import { Election } from '../../src/stand-ins/mesos/election.ts';
 import { FrameDecoder, FrameReader, maxFrameBytes, ZooKeeperWireError } from '../../src/protocols/zookeeper/wire.ts';
 import { Random, mutated, seed } from './hostile/mutations.ts';
 import { bytes, FakeZooKeeper, framed, int, reply, text } from './mesos-client/fake-zookeeper.ts';

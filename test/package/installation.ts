@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { chmodSync, cpSync, existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { installationRoot } from '../../src/util/installation.ts';
-import { cacheDirectory } from '../../src/provision/image/image.ts';
+import { cacheDirectory } from '../../src/host/image/image.ts';
 import { command } from '../../src/util/process.ts';
 
 type Source = 'tarball' | 'git';

@@ -1,7 +1,7 @@
 /** An account without root, and the programs that it gets. */
 import { cpSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
-import { copyNode } from '../../src/provision/versions/contents.ts';
+import { copyNode } from '../../src/host/versions/contents.ts';
 import { command } from '../../src/util/process.ts';
 import { installFixture } from '../fixtures/install.ts';
 

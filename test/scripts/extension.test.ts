@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { readFileSync, rmSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { before, test } from 'node:test';
-import { imageSources } from '../../src/provision/image/image.ts';
+import { imageSources } from '../../src/host/image/image.ts';
 import { tryCommand } from '../../src/util/process.ts';
 import { installFixture } from '../fixtures/install.ts';
 import { root } from './linters.ts';

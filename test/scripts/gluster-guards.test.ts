@@ -14,6 +14,6 @@ test('the guards pass pytest on recorded data with Python 3.11', async () => {
 });
 
 test('the guards pass pyright for Python 3.11', async () => {
-  const { exitCode, stdout, stderr } = await pyright([join(root, 'src/provision/gluster_guards')], ['--pythonversion', '3.11']);
+  const { exitCode, stdout, stderr } = await pyright([join(root, 'src/storage/gluster_guards')], ['--pythonversion', '3.11']);
   assert.equal(exitCode, 0, stdout + stderr);
 });

@@ -2,8 +2,8 @@
 import { createHash } from 'node:crypto';
 import { existsSync, readFileSync, renameSync, rmSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { cacheDirectory, pythonDirectory } from '../../src/provision/image/image.ts';
-import { pythonOf } from '../../src/provision/image/wheels.ts';
+import { cacheDirectory, pythonDirectory } from '../../src/host/image/image.ts';
+import { pythonOf } from '../../src/host/image/wheels.ts';
 import { command, tryCommand, type CommandResult } from '../../src/util/process.ts';
 import { installFixture } from '../fixtures/install.ts';
 import { provideTestEnvironment } from '../support/python/environment.ts';

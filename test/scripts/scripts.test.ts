@@ -3,7 +3,7 @@ import { mkdtempDisposableSync, readFileSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { cacheDirectory } from '../../src/provision/image/image.ts';
+import { cacheDirectory } from '../../src/host/image/image.ts';
 import { findScripts } from './find-scripts.ts';
 import { pyright, root, ruff, shellcheck } from './linters.ts';
 

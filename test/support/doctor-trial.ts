@@ -6,7 +6,7 @@ import type { EtcdJsonClient } from '../../src/adapters/clients/etcd-json.ts';
 import type { MesosAccess } from '../../src/adapters/mesos/access.ts';
 import { callOperator } from '../../src/adapters/mesos/operator.ts';
 import { resourcesOf } from '../../src/protocols/calico/resources.ts';
-import type { Finding } from '../../src/provision/checks/result.ts';
+import type { Finding } from '../../src/host/checks/result.ts';
 import { main, tryRegent } from './api/processes.ts';
 import { until } from './deadline.ts';
 

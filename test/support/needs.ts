@@ -1,11 +1,11 @@
 /** What the test suites need besides Node and the npm modules. */
-import { defaultPackages } from '../../src/provision/image/image.ts';
-import { logToStderr } from '../../src/provision/image/steps.ts';
-import { installNeeds } from '../../src/provision/needs/install.ts';
-import { backupPrograms, type Needs, type Programs } from '../../src/provision/needs/needs.ts';
-import { missingPrivilege, requirePrivileges } from '../../src/provision/needs/privileges.ts';
-import { clusterPrograms, copyPrograms, glusterPrograms } from '../../src/provision/needs/cluster-host.ts';
-import { dataPrograms, zooKeeperPrograms } from '../../src/targets/local/lifecycle/needs.ts';
+import { defaultPackages } from '../../src/host/image/image.ts';
+import { logToStderr } from '../../src/host/image/steps.ts';
+import { installNeeds } from '../../src/host/needs/install.ts';
+import { backupPrograms, type Needs, type Programs } from '../../src/host/needs/needs.ts';
+import { missingPrivilege, requirePrivileges } from '../../src/host/needs/privileges.ts';
+import { clusterPrograms, copyPrograms, glusterPrograms } from '../../src/host/needs/cluster-host.ts';
+import { dataPrograms, zooKeeperPrograms } from '../../src/modes/local/lifecycle/needs.ts';
 
 interface TestNeeds extends Pick<Needs, 'programs' | 'page' | 'python'> {
   /** Everything that `up` installs, and the tools that build further images. */

@@ -7,11 +7,11 @@
 import { mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
 import { constants, tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { cacheDirectory } from '../../src/provision/image/image.ts';
-import { missingPrivilege } from '../../src/provision/needs/privileges.ts';
+import { cacheDirectory } from '../../src/host/image/image.ts';
+import { missingPrivilege } from '../../src/host/needs/privileges.ts';
 import { installationRoot } from '../../src/util/installation.ts';
 import { describeError, exitStatusOf } from '../../src/util/output.ts';
-import { removeLargeFolder } from '../../src/targets/local/host/mounts.ts';
+import { removeLargeFolder } from '../../src/modes/local/host/mounts.ts';
 import { clusterListVariable } from './cluster-name.ts';
 import { contractTarget, OptionError } from '../contract/options.ts';
 import { installTestNeeds } from './needs.ts';

@@ -1,6 +1,6 @@
 /** Hosts for the share test, each of which is a mount namespace on this machine. */
 import { spawn } from 'node:child_process';
-import type { ShareHost } from '../../src/targets/servers/share-test/probe.ts';
+import type { ShareHost } from '../../src/modes/servers/share-test/probe.ts';
 
 /** @param enter the options of `nsenter` for the namespaces that have the folders */
 export function hostsWith(share: string, folders: readonly string[], enter: readonly string[] = []): readonly ShareHost[] {

@@ -20,11 +20,11 @@ export function suggestionsIn(folders: string): readonly string[] {
   return [...new Set(found.map(([, inText, inCall]) => inText ?? inCall ?? ''))];
 }
 
-const everyMode = `${sharedFolders},domain/{events,changes/change-plan},cli/status-text,targets/operations`;
+const everyMode = `${sharedFolders},domain/{events,changes/change-plan},cli/status-text,operations`;
 const foldersOf = {
-  up: `${everyMode},targets/local`,
-  deploy: `${everyMode},domain/monitoring/host-health,targets/servers`,
-  run: `${everyMode},targets/external`,
+  up: `${everyMode},modes/local`,
+  deploy: `${everyMode},domain/monitoring/host-health,modes/servers`,
+  run: `${everyMode},modes/external`,
 };
 
 /** These create, damage, remove or re-key a cluster, move its containers, or run for long. Each has its own cluster tests. */

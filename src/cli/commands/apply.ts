@@ -3,14 +3,14 @@ import { abortRollout, applyChange } from '../../api/routes/rollout.ts';
 import { differences } from '../../domain/changes/changes.ts';
 import { UsageError } from '../../domain/errors.ts';
 import type { Options } from '../../config/options.ts';
-import { findCluster } from '../../targets/find-target.ts';
-import type { Cluster } from '../../targets/target.ts';
+import { findCluster } from '../../modes/find-target.ts';
+import type { Cluster } from '../../operations/target.ts';
 import { exitOnInterrupt } from '../../util/interrupted.ts';
-import { kernelWaitOf } from '../../targets/operations/kernel-wait.ts';
+import { kernelWaitOf } from '../../operations/kernel-wait.ts';
 import { warn, printResult, type Output } from '../../util/output.ts';
-import { describePlan, followRollout, limitRolloutWait, rollOut } from '../../targets/operations/rollout.ts';
+import { describePlan, followRollout, limitRolloutWait, rollOut } from '../../operations/rollout.ts';
 import { flagsWhere } from '../../domain/settings/effects.ts';
-import { givenFlag } from '../../targets/operations/change-request.ts';
+import { givenFlag } from '../../operations/change-request.ts';
 
 type ApplyOptions = Options & { readonly abort?: boolean; readonly dryRun?: boolean };
 

@@ -1,12 +1,12 @@
 import { createBackup } from '../../api/routes/backups.ts';
-import { describeBackup, formatSize, formatTime } from '../../targets/backup/format.ts';
-import { credentialFilesOf, givenRepository } from '../../targets/backup/repository-options.ts';
-import { findTarget } from '../../targets/find-target.ts';
+import { describeBackup, formatSize, formatTime } from '../../operations/backup/format.ts';
+import { credentialFilesOf, givenRepository } from '../../operations/backup/repository-options.ts';
+import { findTarget } from '../../modes/find-target.ts';
 import { Progress, table, warn, printResult, type Output } from '../../util/output.ts';
-import { deleteBackup, readBackups } from '../../targets/backup/list.ts';
+import { deleteBackup, readBackups } from '../../operations/backup/list.ts';
 import { UsageError } from '../../domain/errors.ts';
 import type { Options } from '../../config/options.ts';
-import { backupPrograms, provideNeeds } from '../../provision/needs/needs.ts';
+import { backupPrograms, provideNeeds } from '../../host/needs/needs.ts';
 
 export async function backup(options: Options, output: Output, [action, id]: readonly string[]): Promise<number> {
   if ((action === 'remove') !== (id !== undefined))

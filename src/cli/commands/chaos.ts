@@ -1,13 +1,13 @@
 import { RegentError, UsageError } from '../../domain/errors.ts';
 import { faultNames, type FaultName } from '../../domain/fault-names.ts';
-import type { RoundSummary } from '../../verify/chaos/round.ts';
+import type { RoundSummary } from '../../operations/verify/chaos/round.ts';
 import { exitOnInterrupt } from '../../util/interrupted.ts';
 import { printResult, type Output } from '../../util/output.ts';
 import type { Options } from '../../config/options.ts';
 import { withContainerLabels } from '../../domain/containers/container-labels.ts';
-import { injectMix, type ChaosRun } from '../../targets/local/chaos/inject.ts';
-import { findLocalName, findTarget } from '../../targets/find-target.ts';
-import { rehearseOnServers } from '../../targets/operations/misplaced.ts';
+import { injectMix, type ChaosRun } from '../../modes/local/chaos/inject.ts';
+import { findLocalName, findTarget } from '../../modes/find-target.ts';
+import { rehearseOnServers } from '../../operations/misplaced.ts';
 import { confirm } from '../confirm.ts';
 import { integerOption } from '../integer-option.ts';
 

@@ -2,7 +2,7 @@ import { hasCode } from '../../api/errors.ts';
 import type { Options } from '../../config/options.ts';
 import { errorMessageOf } from '../../domain/errors.ts';
 import { listSettings } from '../../domain/settings/origins.ts';
-import { findTarget } from '../../targets/find-target.ts';
+import { findTarget } from '../../modes/find-target.ts';
 import { printResult, table, warn, type Output } from '../../util/output.ts';
 
 export async function config(options: Options, output: Output): Promise<number> {

@@ -1,9 +1,9 @@
 import { statSync } from 'node:fs';
 import { UsageError } from '../../domain/errors.ts';
 import type { Options } from '../../config/options.ts';
-import { planCopy } from '../../targets/ssh/copy-plan.ts';
-import { findCluster } from '../../targets/find-target.ts';
-import { withLogin, loginTo } from '../../targets/ssh/login.ts';
+import { planCopy } from '../../operations/ssh/copy-plan.ts';
+import { findCluster } from '../../modes/find-target.ts';
+import { withLogin, loginTo } from '../../operations/ssh/login.ts';
 import type { Output } from '../../util/output.ts';
 
 type CpOptions = Options & { readonly quiet?: boolean };

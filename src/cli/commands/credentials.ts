@@ -2,7 +2,7 @@ import { rmSync, writeFileSync } from 'node:fs';
 import { issueCredentials, revokeCredentials } from '../../api/routes/access.ts';
 import { UsageError } from '../../domain/errors.ts';
 import type { Options } from '../../config/options.ts';
-import { findCluster } from '../../targets/find-target.ts';
+import { findCluster } from '../../modes/find-target.ts';
 import { printResult, type Output } from '../../util/output.ts';
 import { shellQuote } from '../../util/shell.ts';
 import { createFile } from '../create-file.ts';

@@ -3,9 +3,9 @@ import { UsageError } from '../../domain/errors.ts';
 import type { Output } from '../../util/output.ts';
 import type { Options } from '../../config/options.ts';
 import { untilInterrupted } from '../../util/interrupted.ts';
-import { speeds, startDemo } from '../../demo/start.ts';
+import { speeds, startDemo } from '../../sim/demo/start.ts';
 import { integerOption } from '../integer-option.ts';
-import { provideNeeds } from '../../provision/needs/needs.ts';
+import { provideNeeds } from '../../host/needs/needs.ts';
 
 type DemoOptions = Options & { readonly speed: string; readonly nodes: string; readonly seed?: string; readonly port: string };
 

@@ -1,13 +1,13 @@
-import type { Plan } from '../../targets/servers/plan/plan.ts';
+import type { Plan } from '../../modes/servers/plan/plan.ts';
 import { UsageError } from '../../domain/errors.ts';
 import type { Options } from '../../config/options.ts';
 import { confirm } from '../confirm.ts';
-import { readClusterFile } from '../../targets/servers/workstation/cluster-file.ts';
-import { converge } from '../../targets/servers/workstation/converge.ts';
+import { readClusterFile } from '../../modes/servers/workstation/cluster-file.ts';
+import { converge } from '../../modes/servers/workstation/converge.ts';
 import { fileArgument } from '../file-argument.ts';
-import { planText, printDeployed } from '../../targets/servers/workstation/report.ts';
+import { planText, printDeployed } from '../../modes/servers/workstation/report.ts';
 import { printResult, type Output } from '../../util/output.ts';
-import { provideNeeds } from '../../provision/needs/needs.ts';
+import { provideNeeds } from '../../host/needs/needs.ts';
 
 type DeployOptions = Options & { readonly dryRun?: boolean; readonly yes?: boolean };
 

@@ -1,7 +1,7 @@
-import { readClusterFiles } from '../../targets/local/access/cluster-files.ts';
+import { readClusterFiles } from '../../modes/local/access/cluster-files.ts';
 import type { Options } from '../../config/options.ts';
-import { runDocker } from '../../targets/local/access/docker.ts';
-import { findLocalName } from '../../targets/find-target.ts';
+import { runDocker } from '../../modes/local/access/docker.ts';
+import { findLocalName } from '../../modes/find-target.ts';
 import { statSync } from 'node:fs';
 import type { Output } from '../../util/output.ts';
 

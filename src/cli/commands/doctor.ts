@@ -1,8 +1,8 @@
 import { version } from '../../util/installation.ts';
 import { table, type Output } from '../../util/output.ts';
 import type { Options } from '../../config/options.ts';
-import type { Finding } from '../../provision/checks/result.ts';
-import { examine } from '../../targets/examine.ts';
+import type { Finding } from '../../host/checks/result.ts';
+import { examine } from '../../modes/examine.ts';
 
 /** Exits with 1 if a check fails. Warnings do not count. */
 export async function doctor(options: Options, output: Output): Promise<number> {

@@ -1,8 +1,8 @@
 import type { Options } from '../../config/options.ts';
 import { RegentError } from '../../domain/errors.ts';
 import { hint } from '../../domain/hint.ts';
-import { targetToStop } from '../../targets/find-target.ts';
-import type { Target } from '../../targets/target.ts';
+import { targetToStop } from '../../modes/find-target.ts';
+import type { Target } from '../../operations/target.ts';
 import { printResult, type Output } from '../../util/output.ts';
 import { confirm } from '../confirm.ts';
 

@@ -1,12 +1,12 @@
 import { containerLabel } from '../../domain/containers/container-labels.ts';
 import { isOperational } from '../../domain/monitoring/status.ts';
 import type { Options } from '../../config/options.ts';
-import { findCluster } from '../../targets/find-target.ts';
+import { findCluster } from '../../modes/find-target.ts';
 import { exitOnInterrupt } from '../../util/interrupted.ts';
-import { kernelWaitOf, untilMoved } from '../../targets/operations/kernel-wait.ts';
-import { requireKnownAgent } from '../../targets/operations/known-agent.ts';
+import { kernelWaitOf, untilMoved } from '../../operations/kernel-wait.ts';
+import { requireKnownAgent } from '../../operations/known-agent.ts';
 import { printResult, type Output } from '../../util/output.ts';
-import { timeoutMsOf } from '../../targets/operations/deadline.ts';
+import { timeoutMsOf } from '../../operations/deadline.ts';
 
 /** Drains an agent, and returns when it is empty and the cluster is healthy. */
 export async function drain(options: Options, output: Output, [agent = '']: readonly string[]): Promise<number> {

@@ -4,8 +4,8 @@ import { withContainerLabels } from '../../domain/containers/container-labels.ts
 import { formatDowntime, type Failover, type JupyterHost } from '../../domain/monitoring/failovers.ts';
 import { detailsOf, type Incident, type Outage } from '../../domain/monitoring/incidents.ts';
 import { nameAt } from '../../domain/containers/naming.ts';
-import { findCluster } from '../../targets/find-target.ts';
-import type { Cluster } from '../../targets/target.ts';
+import { findCluster } from '../../modes/find-target.ts';
+import type { Cluster } from '../../operations/target.ts';
 import { printResult, table, type Output } from '../../util/output.ts';
 
 export async function history(options: Options, output: Output): Promise<number> {

@@ -1,15 +1,15 @@
 import { statSync } from 'node:fs';
 import { MachineError } from '../../domain/errors.ts';
-import { defaultPackages, nodeImage, type NodeImage } from '../../provision/image/image.ts';
-import { provideImage } from '../../provision/image/provide.ts';
-import { isCommandInCopy } from '../../provision/versions/manifest.ts';
+import { defaultPackages, nodeImage, type NodeImage } from '../../host/image/image.ts';
+import { provideImage } from '../../host/image/provide.ts';
+import { isCommandInCopy } from '../../host/versions/manifest.ts';
 import { runQuietly } from '../../util/phase.ts';
 import type { Options } from '../../config/options.ts';
 import { printResult, type Output } from '../../util/output.ts';
-import { daysSince } from '../../provision/image/age.ts';
-import { provideNeeds } from '../../provision/needs/needs.ts';
+import { daysSince } from '../../host/image/age.ts';
+import { provideNeeds } from '../../host/needs/needs.ts';
 import { replicated } from '../../domain/settings/topics/infrastructure.ts';
-import { checkHostFor, clusterPrograms, glusterPrograms } from '../../provision/needs/cluster-host.ts';
+import { checkHostFor, clusterPrograms, glusterPrograms } from '../../host/needs/cluster-host.ts';
 
 type ImageOptions = Options & { readonly config?: string; readonly renew?: boolean };
 
@@ -18,7 +18,7 @@ export async function image(options: ImageOptions, output: Output): Promise<numb
   const { config, renew = false } = options;
   checkHostFor('image', 'image');
   const packages =
-    config === undefined ? defaultPackages : (await import('../../targets/servers/workstation/image.ts')).readImagePackages(config);
+    config === undefined ? defaultPackages : (await import('../../modes/servers/workstation/image.ts')).readImagePackages(config);
   // With the programs too, a later `up` needs no network.
   await provideNeeds(
     {

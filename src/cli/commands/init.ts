@@ -1,5 +1,5 @@
 import type { Options } from '../../config/options.ts';
-import { clusterTemplate } from '../../targets/servers/workstation/cluster-template.ts';
+import { clusterTemplate } from '../../modes/servers/workstation/cluster-template.ts';
 import { printResult, type Output } from '../../util/output.ts';
 import { shellQuote } from '../../util/shell.ts';
 import { createFile } from '../create-file.ts';

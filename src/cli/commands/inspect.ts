@@ -5,15 +5,15 @@ import { builtPage } from '../../inspector/built-page.ts';
 import { startAlone } from '#inspector/alone.ts';
 import type { Feed } from '#inspector/feed.ts';
 import { openRecording, UnreadableRecording } from '#inspector/recording.ts';
-import { findRecordedIncident, requireIncidentId } from '../../targets/operations/find-incident.ts';
-import { readInspectorUrl } from '../../targets/operations/inspector-url.ts';
-import { relayInspector } from '../../targets/operations/inspector-relay.ts';
-import { findCluster } from '../../targets/find-target.ts';
+import { findRecordedIncident, requireIncidentId } from '../../operations/find-incident.ts';
+import { readInspectorUrl } from '../../operations/inspector-url.ts';
+import { relayInspector } from '../../operations/inspector-relay.ts';
+import { findCluster } from '../../modes/find-target.ts';
 import { printResult, type Output } from '../../util/output.ts';
 import type { Options } from '../../config/options.ts';
 import { untilInterrupted } from '../../util/interrupted.ts';
 import { recordingStartIn } from '../report/incident.ts';
-import { provideNeeds } from '../../provision/needs/needs.ts';
+import { provideNeeds } from '../../host/needs/needs.ts';
 
 type InspectOptions = Options & {
   readonly open?: boolean;

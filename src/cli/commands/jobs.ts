@@ -10,7 +10,7 @@ import { isFailure, runLinkOf } from '../../domain/jobs/health.ts';
 import { defaultRetryDelayMs, formatInstant, isActive, jobLimits, type Job, type JobRun } from '../../domain/jobs/job.ts';
 import { durationMs } from '../../domain/settings/units.ts';
 import { periodAt } from '../../domain/time-zone.ts';
-import { findCluster } from '../../targets/find-target.ts';
+import { findCluster } from '../../modes/find-target.ts';
 import { printResult, table, verbatim, warn, type Output } from '../../util/output.ts';
 import { integerOption } from '../integer-option.ts';
 

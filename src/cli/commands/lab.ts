@@ -1,14 +1,14 @@
 /** `regent lab`: steps through a consensus protocol in the terminal, or model-checks it and its mutants. */
 import { UsageError } from '../../domain/errors.ts';
-import { mutantNamed, protocolNamed, scenarioNamed } from '../../lab-runner/catalog.ts';
-import { checkInstance, findCounterexample } from '../../lab-runner/model-check.ts';
-import { inspectScenario, showScenario } from '../../lab-runner/show.ts';
+import { mutantNamed, protocolNamed, scenarioNamed } from '../../labs/runner/catalog.ts';
+import { checkInstance, findCounterexample } from '../../labs/runner/model-check.ts';
+import { inspectScenario, showScenario } from '../../labs/runner/show.ts';
 import { play, type Scenario } from '../../labs/engine/scenario.ts';
 import type { Protocol } from '../../labs/labs.ts';
 import type { Output } from '../../util/output.ts';
 import type { Options } from '../../config/options.ts';
 import { integerOption } from '../integer-option.ts';
-import { provideNeeds } from '../../provision/needs/needs.ts';
+import { provideNeeds } from '../../host/needs/needs.ts';
 
 type LabOptions = Options & {
   readonly name: string;
@@ -54,14 +54,14 @@ const flagOf = (option: string): string => `--${option.replace('compareEtcd', 'c
 
 /** Plays the scenario, then kills the leader of the running cluster for comparison. */
 async function compare({ name }: Protocol, scenario: Scenario, options: LabOptions, output: Output): Promise<number> {
-  const { compareEtcd, comparisonText, firstLeaderKill } = await import('../../targets/local/chaos/compare-etcd.ts');
+  const { compareEtcd, comparisonText, firstLeaderKill } = await import('../../modes/local/chaos/compare-etcd.ts');
   const kill = name === 'raft' ? firstLeaderKill(scenario) : null;
   if (kill === null) {
     throw new UsageError(`${name} ${scenario.name} kills no leader, so there is nothing to compare`, {
       next: 'Run: ./regent lab raft --scenario election --compare-etcd',
     });
   }
-  const { withFaultLock } = await import('../../targets/local/chaos/inject.ts');
+  const { withFaultLock } = await import('../../modes/local/chaos/inject.ts');
   const comparison = await withFaultLock(options.name, (world) => compareEtcd(world, kill));
   if (output.json) output.out(`${JSON.stringify({ scenario: scenario.name, steps: play(scenario).frames, comparison })}\n`);
   else {

@@ -1,7 +1,7 @@
 import { UsageError } from '../../domain/errors.ts';
 import type { Options } from '../../config/options.ts';
 import type { Output } from '../../util/output.ts';
-import { targetForLogs } from '../../targets/find-target.ts';
+import { targetForLogs } from '../../modes/find-target.ts';
 import { integerOption } from '../integer-option.ts';
 import { outputOf } from '../named-output.ts';
 

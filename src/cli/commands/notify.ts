@@ -1,6 +1,6 @@
 import { testNotifications } from '../../api/routes/notifications.ts';
 import type { Options } from '../../config/options.ts';
-import { findCluster } from '../../targets/find-target.ts';
+import { findCluster } from '../../modes/find-target.ts';
 import { printResult, table, type Output } from '../../util/output.ts';
 
 /** Has the daemon send a test message, and exits with 1 unless every destination accepts it. */

@@ -1,5 +1,5 @@
 import type { Options } from '../../config/options.ts';
-import { findCluster } from '../../targets/find-target.ts';
+import { findCluster } from '../../modes/find-target.ts';
 import { printResult, type Output } from '../../util/output.ts';
 
 export async function pause(options: Options, output: Output): Promise<number> {

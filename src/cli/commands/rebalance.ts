@@ -1,9 +1,9 @@
 import type { Options } from '../../config/options.ts';
-import { findCluster } from '../../targets/find-target.ts';
-import { kernelWaitOf, untilMoved } from '../../targets/operations/kernel-wait.ts';
+import { findCluster } from '../../modes/find-target.ts';
+import { kernelWaitOf, untilMoved } from '../../operations/kernel-wait.ts';
 import { printResult, type Output } from '../../util/output.ts';
-import { spread } from '../../targets/operations/spread.ts';
-import { timeoutMsOf } from '../../targets/operations/deadline.ts';
+import { spread } from '../../operations/spread.ts';
+import { timeoutMsOf } from '../../operations/deadline.ts';
 
 /** Returns when no agent with capacity has two containers fewer than another. */
 export async function rebalance(options: Options, output: Output): Promise<number> {

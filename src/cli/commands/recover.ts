@@ -6,10 +6,10 @@ import type { Confirmation } from '../../domain/etcd/recovery-plan.ts';
 import { findSnapshot, type Snapshot } from '../../domain/etcd/snapshots.ts';
 import type { ClusterStatus } from '../../domain/monitoring/status.ts';
 import type { Options } from '../../config/options.ts';
-import { describeSnapshot, forceNewCluster, isListCurrent, restoreSnapshot } from '../../targets/operations/etcd-operations.ts';
-import { findCluster } from '../../targets/find-target.ts';
+import { describeSnapshot, forceNewCluster, isListCurrent, restoreSnapshot } from '../../operations/etcd-operations.ts';
+import { findCluster } from '../../modes/find-target.ts';
 import type { Output } from '../../util/output.ts';
-import { startCountdown } from '../../targets/operations/deadline.ts';
+import { startCountdown } from '../../operations/deadline.ts';
 
 type RecoverOptions = Options & { readonly snapshot?: string; readonly from?: string; readonly yes?: boolean };
 

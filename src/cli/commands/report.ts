@@ -1,8 +1,8 @@
 import { rmSync, writeFileSync } from 'node:fs';
 import type { Options } from '../../config/options.ts';
 import { MachineError, UsageError, errorMessageOf } from '../../domain/errors.ts';
-import { targetForLogs } from '../../targets/find-target.ts';
-import { timeoutMsOf } from '../../targets/operations/deadline.ts';
+import { targetForLogs } from '../../modes/find-target.ts';
+import { timeoutMsOf } from '../../operations/deadline.ts';
 import { printResult, type Output } from '../../util/output.ts';
 import { createFile } from '../create-file.ts';
 import { reportHeading } from '../report/incident.ts';

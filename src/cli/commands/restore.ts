@@ -1,6 +1,6 @@
 import { UsageError } from '../../domain/errors.ts';
-import { restoreRequest, type RestoreOptions } from '../../targets/backup/open-backup.ts';
-import { targetToRestore } from '../../targets/find-target.ts';
+import { restoreRequest, type RestoreOptions } from '../../operations/backup/open-backup.ts';
+import { targetToRestore } from '../../modes/find-target.ts';
 import type { Output } from '../../util/output.ts';
 
 export async function restore(options: RestoreOptions, output: Output, [wanted]: readonly string[]): Promise<number> {

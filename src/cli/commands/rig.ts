@@ -1,9 +1,9 @@
-import { masterCommand, shellLine } from '../../targets/local/control-plane/mesos.ts';
+import { masterCommand, shellLine } from '../../modes/local/control-plane/mesos.ts';
 import { printResult, type Output } from '../../util/output.ts';
 import { stopTarget, type DownOptions } from './down.ts';
 import type { Options } from '../../config/options.ts';
-import { startInfrastructure } from '../../targets/local/lifecycle/start-infrastructure.ts';
-import { localTarget } from '../../targets/local/target.ts';
+import { startInfrastructure } from '../../modes/local/lifecycle/start-infrastructure.ts';
+import { localTarget } from '../../modes/local/target.ts';
 
 export async function rigUp(options: Options, output: Output): Promise<number> {
   const startedMs = performance.now();

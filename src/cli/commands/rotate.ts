@@ -1,7 +1,7 @@
 import { rotateKeys, rotateLoginKey, rotateTokens } from '../../api/routes/keys.ts';
 import { RegentError, UsageError } from '../../domain/errors.ts';
-import { findCluster } from '../../targets/find-target.ts';
-import type { Cluster } from '../../targets/target.ts';
+import { findCluster } from '../../modes/find-target.ts';
+import type { Cluster } from '../../operations/target.ts';
 import { exitOnInterrupt } from '../../util/interrupted.ts';
 import { printResult, type Output } from '../../util/output.ts';
 import type { Options } from '../../config/options.ts';

@@ -6,8 +6,8 @@ import { settingsToRun, sourcesOf } from '../../config/sources.ts';
 import { UsageError } from '../../domain/errors.ts';
 import { replicated } from '../../domain/settings/topics/infrastructure.ts';
 import type { Output } from '../../util/output.ts';
-import { isGeneratedConfig, prepareDaemon } from '../../targets/daemon-mode.ts';
-import { backupPrograms, provideNeeds } from '../../provision/needs/needs.ts';
+import { isGeneratedConfig, prepareDaemon } from '../../modes/daemon-mode.ts';
+import { backupPrograms, provideNeeds } from '../../host/needs/needs.ts';
 
 type RunOptions = Options & { readonly config?: string };
 

@@ -2,11 +2,11 @@ import { UsageError } from '../../domain/errors.ts';
 import { isSize, sizes } from '../../domain/changes/operator-commands.ts';
 import { isOperational } from '../../domain/monitoring/status.ts';
 import type { Options } from '../../config/options.ts';
-import { findCluster } from '../../targets/find-target.ts';
+import { findCluster } from '../../modes/find-target.ts';
 import { exitOnInterrupt } from '../../util/interrupted.ts';
-import { kernelWaitOf, untilMoved } from '../../targets/operations/kernel-wait.ts';
+import { kernelWaitOf, untilMoved } from '../../operations/kernel-wait.ts';
 import { printResult, type Output } from '../../util/output.ts';
-import { timeoutMsOf } from '../../targets/operations/deadline.ts';
+import { timeoutMsOf } from '../../operations/deadline.ts';
 
 /** Resizes the cluster, and returns when it is healthy at the new size. */
 export async function scale(options: Options, output: Output, [containers = '']: readonly string[]): Promise<number> {

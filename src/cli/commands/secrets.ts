@@ -2,8 +2,8 @@ import { createReadStream } from 'node:fs';
 import { listSecrets, removeSecret, setSecret } from '../../api/routes/secrets.ts';
 import type { Options } from '../../config/options.ts';
 import { requireSecretName } from '../../domain/secrets/user-secrets.ts';
-import { formatTime } from '../../targets/backup/format.ts';
-import { findCluster } from '../../targets/find-target.ts';
+import { formatTime } from '../../operations/backup/format.ts';
+import { findCluster } from '../../modes/find-target.ts';
 import { printResult, table, warn, type Output } from '../../util/output.ts';
 import { promptForValue, readValue } from '../secret-input.ts';
 

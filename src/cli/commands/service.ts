@@ -5,14 +5,14 @@ import {
   requireSystemd,
   uninstallBootService,
   unitName,
-} from '../../targets/local/lifecycle/boot-service.ts';
-import { versions } from '../../targets/local/versions/store.ts';
+} from '../../modes/local/lifecycle/boot-service.ts';
+import { versions } from '../../modes/local/versions/store.ts';
 import { requireRoot } from '../../util/require-root.ts';
-import { selectCluster } from '../../targets/selection.ts';
-import { notForDeployment } from '../../targets/operations/misplaced.ts';
+import { selectCluster } from '../../modes/selection.ts';
+import { notForDeployment } from '../../operations/misplaced.ts';
 import { printResult, type Output } from '../../util/output.ts';
 import type { Options } from '../../config/options.ts';
-import { startAtBoot, startForService, stopForService } from '../../targets/local/lifecycle/boot.ts';
+import { startAtBoot, startForService, stopForService } from '../../modes/local/lifecycle/boot.ts';
 
 type ServiceOptions = Options & { readonly name: string };
 

@@ -1,8 +1,8 @@
 import type { Options } from '../../config/options.ts';
-import { describeSnapshot } from '../../targets/operations/etcd-operations.ts';
-import { findCluster } from '../../targets/find-target.ts';
+import { describeSnapshot } from '../../operations/etcd-operations.ts';
+import { findCluster } from '../../modes/find-target.ts';
 import type { Output } from '../../util/output.ts';
-import { startCountdown } from '../../targets/operations/deadline.ts';
+import { startCountdown } from '../../operations/deadline.ts';
 
 export async function snapshot(options: Options, output: Output): Promise<number> {
   const countdown = startCountdown(options);

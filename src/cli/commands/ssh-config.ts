@@ -1,11 +1,11 @@
 import { homedir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { commandName, installationRoot } from '../../util/installation.ts';
-import { selectionArguments } from '../../targets/selection.ts';
+import { selectionArguments } from '../../modes/selection.ts';
 import type { Options } from '../../config/options.ts';
-import { findCluster } from '../../targets/find-target.ts';
-import { sshConfigText } from '../../targets/ssh/config-text.ts';
-import { renewCertificate, sudoUser } from '../../targets/ssh/renew.ts';
+import { findCluster } from '../../modes/find-target.ts';
+import { sshConfigText } from '../../operations/ssh/config-text.ts';
+import { renewCertificate, sudoUser } from '../../operations/ssh/renew.ts';
 
 type SshConfigOptions = Options & { readonly renew?: string };
 

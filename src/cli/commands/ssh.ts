@@ -1,7 +1,7 @@
 import { UsageError } from '../../domain/errors.ts';
 import type { Options } from '../../config/options.ts';
-import { findCluster } from '../../targets/find-target.ts';
-import { logIn, relayStdio, loginTo } from '../../targets/ssh/login.ts';
+import { findCluster } from '../../modes/find-target.ts';
+import { logIn, relayStdio, loginTo } from '../../operations/ssh/login.ts';
 import type { Output } from '../../util/output.ts';
 
 type SshOptions = Options & { readonly root?: boolean; readonly stdio?: boolean };

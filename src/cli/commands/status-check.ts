@@ -3,7 +3,7 @@ import { encodeError } from '../../api/errors.ts';
 import { RegentError, UsageError } from '../../domain/errors.ts';
 import type { Readiness } from '../../domain/monitoring/readiness.ts';
 import type { Options } from '../../config/options.ts';
-import { findTarget } from '../../targets/find-target.ts';
+import { findTarget } from '../../modes/find-target.ts';
 import type { Output } from '../../util/output.ts';
 
 type StatusCheckOptions = Options & { readonly watch?: boolean };

@@ -1,8 +1,8 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { RegentError } from '../../domain/errors.ts';
 import { isRedundant } from '../../domain/monitoring/host-health.ts';
-import type { StatusWithoutDaemon, StatusReport } from '../../targets/status/report.ts';
-import { findCluster } from '../../targets/find-target.ts';
+import type { StatusWithoutDaemon, StatusReport } from '../../operations/status/report.ts';
+import { findCluster } from '../../modes/find-target.ts';
 import type { Output } from '../../util/output.ts';
 import { statusText } from '../status-text.ts';
 import type { Options } from '../../config/options.ts';

@@ -4,9 +4,9 @@ import { RegentError } from '../../domain/errors.ts';
 import { formatDowntime } from '../../domain/monitoring/failovers.ts';
 import { findContainer } from '../../domain/containers/find-container.ts';
 import type { ClusterStatus, ContainerStatus } from '../../domain/monitoring/status.ts';
-import { findCluster } from '../../targets/find-target.ts';
-import { awaitMove } from '../../targets/operations/await-move.ts';
-import { startCountdown } from '../../targets/operations/deadline.ts';
+import { findCluster } from '../../modes/find-target.ts';
+import { awaitMove } from '../../operations/await-move.ts';
+import { startCountdown } from '../../operations/deadline.ts';
 import { printResult, type Output } from '../../util/output.ts';
 
 /** The daemon may wait for another step first, and then for the transfer. */

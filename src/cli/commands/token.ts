@@ -1,6 +1,6 @@
 import type { Options } from '../../config/options.ts';
 import { RegentError } from '../../domain/errors.ts';
-import { findCluster } from '../../targets/find-target.ts';
+import { findCluster } from '../../modes/find-target.ts';
 import { printResult, type Output } from '../../util/output.ts';
 
 type TokenOptions = Options & { readonly url?: boolean };

@@ -1,10 +1,10 @@
 import { UsageError } from '../../domain/errors.ts';
 import type { Options } from '../../config/options.ts';
 import { confirm } from '../confirm.ts';
-import { readClusterFile } from '../../targets/servers/workstation/cluster-file.ts';
+import { readClusterFile } from '../../modes/servers/workstation/cluster-file.ts';
 import { fileArgument } from '../file-argument.ts';
 import { printResult, type Output } from '../../util/output.ts';
-import { removeDeployment } from '../../targets/servers/workstation/undeploy.ts';
+import { removeDeployment } from '../../modes/servers/workstation/undeploy.ts';
 
 type UndeployOptions = Options & { readonly purge?: boolean; readonly force?: boolean; readonly yes?: boolean };
 

@@ -1,6 +1,6 @@
 import type { Options } from '../../config/options.ts';
-import { findCluster } from '../../targets/find-target.ts';
-import { requireKnownAgent } from '../../targets/operations/known-agent.ts';
+import { findCluster } from '../../modes/find-target.ts';
+import { requireKnownAgent } from '../../operations/known-agent.ts';
 import { printResult, type Output } from '../../util/output.ts';
 
 export async function undrain(options: Options, output: Output, [agent = '']: readonly string[]): Promise<number> {

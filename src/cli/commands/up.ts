@@ -5,20 +5,20 @@ import { describeRestore, type EtcdRestore } from '../../domain/etcd/snapshots.t
 import { exitOnInterrupt } from '../../util/interrupted.ts';
 import { printResult, type Output } from '../../util/output.ts';
 import { sourcesOf } from '../../config/sources.ts';
-import { authorityFileOf } from '../../targets/local/lifecycle/certificate.ts';
-import { startCluster, type StartedCluster } from '../../targets/local/lifecycle/start.ts';
+import { authorityFileOf } from '../../modes/local/lifecycle/certificate.ts';
+import { startCluster, type StartedCluster } from '../../modes/local/lifecycle/start.ts';
 import type { Options } from '../../config/options.ts';
-import { deferToRunningVersion } from '../../targets/local/versions/defer.ts';
-import { readInspectorUrl } from '../../targets/operations/inspector-url.ts';
-import { localCluster } from '../../targets/local/cluster.ts';
+import { deferToRunningVersion } from '../../modes/local/versions/defer.ts';
+import { readInspectorUrl } from '../../operations/inspector-url.ts';
+import { localCluster } from '../../modes/local/cluster.ts';
 import { labUrl, withToken } from '../../daemon/lab-url.ts';
 import { isListed } from '../../domain/egress/rules.ts';
 import { shellQuote } from '../../util/shell.ts';
-import { describeFolder, recordedFolders } from '../../provision/data-folders/folder.ts';
-import { clusterPaths, readFormerDescription } from '../../targets/local/description.ts';
-import { shareOf } from '../../targets/local/share/share.ts';
-import { describeShare } from '../../targets/status/report.ts';
-import { checkHostFor } from '../../provision/needs/cluster-host.ts';
+import { describeFolder, recordedFolders } from '../../storage/data-folders/folder.ts';
+import { clusterPaths, readFormerDescription } from '../../modes/local/description.ts';
+import { shareOf } from '../../modes/local/share/share.ts';
+import { describeShare } from '../../operations/status/report.ts';
+import { checkHostFor } from '../../host/needs/cluster-host.ts';
 
 export async function up(options: Options, output: Output): Promise<number> {
   const startedMs = performance.now();

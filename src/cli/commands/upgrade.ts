@@ -1,9 +1,9 @@
 import type { Options } from '../../config/options.ts';
-import { targetToUpgrade } from '../../targets/find-target.ts';
-import { kernelWaitOf } from '../../targets/operations/kernel-wait.ts';
-import type { UpgradePlan } from '../../targets/operations/upgrade-plan.ts';
+import { targetToUpgrade } from '../../modes/find-target.ts';
+import { kernelWaitOf } from '../../operations/kernel-wait.ts';
+import type { UpgradePlan } from '../../operations/upgrade-plan.ts';
 import type { Output } from '../../util/output.ts';
-import { provideNeeds } from '../../provision/needs/needs.ts';
+import { provideNeeds } from '../../host/needs/needs.ts';
 
 export async function upgrade(options: Options & { readonly dryRun?: boolean }, output: Output): Promise<number> {
   const { dryRun = false } = options;

@@ -5,9 +5,9 @@ import { describeKernel, labelOf } from '../../domain/jupyter/kernels.ts';
 import { requireName } from '../../domain/logins/changes.ts';
 import { roles, type Role } from '../../domain/logins/state.ts';
 import { durationMs } from '../../domain/settings/units.ts';
-import { formatTime } from '../../targets/backup/format.ts';
-import { findCluster } from '../../targets/find-target.ts';
-import type { Cluster } from '../../targets/target.ts';
+import { formatTime } from '../../operations/backup/format.ts';
+import { findCluster } from '../../modes/find-target.ts';
+import type { Cluster } from '../../operations/target.ts';
 import { describeError, printResult, table, type Output } from '../../util/output.ts';
 import { unconfirmedError } from '../../domain/logins/unconfirmed.ts';
 

@@ -1,6 +1,6 @@
 import type { Verification } from '../../api/routes/diagnostics.ts';
 import type { Options } from '../../config/options.ts';
-import { findCluster } from '../../targets/find-target.ts';
+import { findCluster } from '../../modes/find-target.ts';
 import { exitOnInterrupt } from '../../util/interrupted.ts';
 import { printResult, type Output } from '../../util/output.ts';
 

@@ -2,10 +2,10 @@ import { posix } from 'node:path';
 import type { Options } from '../../config/options.ts';
 import { RegentError, UsageError } from '../../domain/errors.ts';
 import { fromJupyterRoot } from '../../domain/mesos/task-info.ts';
-import { formatSize, formatTime } from '../../targets/backup/format.ts';
-import { findCluster } from '../../targets/find-target.ts';
-import { loginTo, type Login } from '../../targets/ssh/login.ts';
-import { compareVersion, listVersions, purgeVersions, restoreVersion, type FileVersion } from '../../targets/ssh/versions.ts';
+import { formatSize, formatTime } from '../../operations/backup/format.ts';
+import { findCluster } from '../../modes/find-target.ts';
+import { loginTo, type Login } from '../../operations/ssh/login.ts';
+import { compareVersion, listVersions, purgeVersions, restoreVersion, type FileVersion } from '../../operations/ssh/versions.ts';
 import { printResult, table, warn, type Output } from '../../util/output.ts';
 import { confirm } from '../confirm.ts';
 

@@ -1,2 +1,2 @@
 /** Stored service definitions execute this path. */
-import '../../targets/servers/host-service/main.ts';
+import '../../modes/servers/host-service/main.ts';

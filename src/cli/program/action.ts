@@ -23,7 +23,7 @@ export type Act = <O extends Options>(load: () => Promise<Handler<O>>) => (...gi
 export function movingKernels(act: Act): Act {
   return <O extends Options>(load: () => Promise<Handler<O>>) =>
     act<O>(async () => {
-      const [handler, { reportingLostVariables }] = await Promise.all([load(), import('../../targets/operations/lost-variables.ts')]);
+      const [handler, { reportingLostVariables }] = await Promise.all([load(), import('../../operations/lost-variables.ts')]);
       return (options, output, args) => reportingLostVariables(output, async (reporting) => handler(options, reporting, args));
     });
 }

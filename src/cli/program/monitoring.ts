@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import { conditionTitles } from '../../verify/titles.ts';
+import { conditionTitles } from '../../operations/verify/titles.ts';
 import { faultNames } from '../../domain/fault-names.ts';
 import type { Act } from './action.ts';
 import { common, withCluster, withName } from './options.ts';

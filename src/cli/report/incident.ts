@@ -6,7 +6,7 @@ import type { RecordingLine } from '#inspector/feed-format.ts';
 import { getHistory, getIncidentRecording } from '../../api/routes/failovers.ts';
 import { withContainerLabels } from '../../domain/containers/container-labels.ts';
 import { UsageError } from '../../domain/errors.ts';
-import type { Cluster } from '../../targets/target.ts';
+import type { Cluster } from '../../operations/target.ts';
 
 export const reportHeading = 'Regent report of';
 /** This section must be the last, because a recording extends to the end of its file. */

@@ -16,7 +16,7 @@ import { isActive, isAdvancing, settledSpec } from '../../domain/changes/rollout
 import { readSettings, settingSpecs, type Settings } from '../../domain/settings.ts';
 import { rolloutView, type ClusterContext, type ClusterEvent } from '../../machines/cluster/context.ts';
 import { limits } from '../../machines/shared/limits.ts';
-import { requireSafeAgent } from '../../provision/open-agents.ts';
+import { requireSafeAgent } from '../../host/open-agents.ts';
 import { onSnapshot, type ClusterActor, type ClusterSnapshot as Snapshot } from '../cluster-logic.ts';
 import type { DaemonContext, Feature } from '../context.ts';
 import { egressInEffect } from '../settings.ts';

@@ -4,7 +4,7 @@ import { localAddresses } from '../../adapters/local-addresses.ts';
 import { infraEtcdFrom } from '../../adapters/store/infra-etcd.ts';
 import type { DaemonSettings } from '../settings.ts';
 import { MachineError } from '../../domain/errors.ts';
-import { controlPlaneOf } from '../../provision/control-plane.ts';
+import { controlPlaneOf } from '../../host/control-plane.ts';
 
 /** Every host of Mesos, ZooKeeper and the infra etcd, `pool` or else every Calico pool, and the `deployed` networks. */
 export async function closedNetworks(settings: DaemonSettings, deployed?: readonly string[]): Promise<readonly string[]> {

@@ -10,7 +10,7 @@ import { infraEtcdFrom } from '../../adapters/store/infra-etcd.ts';
 import type { DaemonContext, Feature } from '../context.ts';
 import type { ContainerReport, ContainerReports } from '../../domain/containers/container-reports.ts';
 import { jupyterPort } from '../../domain/jupyter/jupyter-route.ts';
-import { controlPlaneOf } from '../../provision/control-plane.ts';
+import { controlPlaneOf } from '../../host/control-plane.ts';
 import { onSnapshot } from '../cluster-logic.ts';
 
 const probeTimeoutMs = 4_000;

@@ -1,2 +1,2 @@
 /** Stored service definitions execute this path. */
-import '../../targets/servers/parts/renew-main.ts';
+import '../../modes/servers/parts/renew-main.ts';

@@ -9,13 +9,13 @@ import { describe, test } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
 import { createMesosContainers } from '../../../src/adapters/mesos-containerizer/engine.ts';
 import type { RegentEvent } from '../../../src/domain/events/catalog.ts';
-import { configPath } from '../../../src/targets/local/access/cluster-files.ts';
-import { agentFolders } from '../../../src/targets/local/agents/agent-mounts.ts';
-import { hierarchies } from '../../../src/targets/local/host/cgroups.ts';
-import { servicesFolder } from '../../../src/targets/local/description.ts';
-import { createDiskCheck } from '../../../src/targets/local/upkeep/disk-guard.ts';
-import { mesosGroup } from '../../../src/targets/local/control-plane/mesos.ts';
-import { shareOf } from '../../../src/targets/local/share/share.ts';
+import { configPath } from '../../../src/modes/local/access/cluster-files.ts';
+import { agentFolders } from '../../../src/modes/local/agents/agent-mounts.ts';
+import { hierarchies } from '../../../src/modes/local/host/cgroups.ts';
+import { servicesFolder } from '../../../src/modes/local/description.ts';
+import { createDiskCheck } from '../../../src/modes/local/upkeep/disk-guard.ts';
+import { mesosGroup } from '../../../src/modes/local/control-plane/mesos.ts';
+import { shareOf } from '../../../src/modes/local/share/share.ts';
 import { until } from '../../support/deadline.ts';
 import {
   asNobody,

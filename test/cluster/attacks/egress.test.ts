@@ -68,7 +68,7 @@ for (const layout of ['a local cluster', 'a server'] as const)
 
     test("the choice of a pool knows the addresses of listed names, and a VPN's own routing table", async () => {
       const input = `const { listedNetworks } = await import('${installationRoot}/src/adapters/egress/listed-networks.ts');
-        const { formatNet, routedNetworks } = await import('${installationRoot}/src/targets/local/network/addresses.ts');
+        const { formatNet, routedNetworks } = await import('${installationRoot}/src/modes/local/network/addresses.ts');
         const listed = await listedNetworks(['db.test:5432', 'missing.test', '*.many.test', 'internet']);
         console.log(listed.map(({ label }) => label).join(), (await routedNetworks()).map(formatNet).join());`;
       const script = `ip route add 10.60.3.0/24 dev eth0 table 52; ${process.execPath} --input-type=module`;

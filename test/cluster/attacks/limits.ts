@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict';
 import { readlinkSync } from 'node:fs';
 import { after, afterEach, before, beforeEach, test } from 'node:test';
-import { readClusterFiles } from '../../../src/targets/local/access/cluster-files.ts';
-import { openChaosCluster } from '../../../src/targets/local/chaos/cluster.ts';
-import type { ChaosCluster } from '../../../src/verify/chaos/cluster.ts';
+import { readClusterFiles } from '../../../src/modes/local/access/cluster-files.ts';
+import { openChaosCluster } from '../../../src/modes/local/chaos/cluster.ts';
+import type { ChaosCluster } from '../../../src/operations/verify/chaos/cluster.ts';
 import { until } from '../../support/deadline.ts';
 import { slow } from '../../support/tags.ts';
 import { api, startKernel } from '../rig/lifecycle/notebook-user.ts';

@@ -5,7 +5,7 @@ import { once } from 'node:events';
 import { after, before, describe, test } from 'node:test';
 import { addUser, listUsers, removeUser } from '../../../src/api/routes/users.ts';
 import { identityHeader } from '../../../src/gateway/headers.ts';
-import { runCell } from '../../../src/verify/jupyter-probe.ts';
+import { runCell } from '../../../src/operations/verify/jupyter-probe.ts';
 import { token as jupyterToken } from '../../jupyter/features/kernels/fleet.ts';
 import { isInNamespace, rerunInNamespace } from '../../contract/namespace.ts';
 import { noNode } from '../../contract/ports/real-node.ts';

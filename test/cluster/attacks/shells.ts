@@ -3,12 +3,12 @@ import { execFile } from 'node:child_process';
 import { readdirSync } from 'node:fs';
 import { createDockerEngine } from '../../../src/adapters/docker/engine.ts';
 import { runInside } from '../../../src/adapters/mesos-containerizer/enter.ts';
-import { readClusterFiles, socketPath } from '../../../src/targets/local/access/cluster-files.ts';
+import { readClusterFiles, socketPath } from '../../../src/modes/local/access/cluster-files.ts';
 import type { ClusterStatus } from '../../../src/domain/monitoring/status.ts';
-import { readDescription, type LocalCluster } from '../../../src/targets/local/description.ts';
+import { readDescription, type LocalCluster } from '../../../src/modes/local/description.ts';
 import { tryRead } from '../../../src/util/files.ts';
 import { name } from '../rig/test-cluster.ts';
-import { readStatus } from '../../../src/targets/local/access/api.ts';
+import { readStatus } from '../../../src/modes/local/access/api.ts';
 
 export interface Result {
   readonly status: number;

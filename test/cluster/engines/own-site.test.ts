@@ -5,7 +5,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import type { ClusterStatus, ContainerStatus } from '../../../src/domain/monitoring/status.ts';
-import { hostCgroupVersion } from '../../../src/provision/apache-mesos.ts';
+import { hostCgroupVersion } from '../../../src/host/apache-mesos.ts';
 import { lastRelease, prepareRelease } from '../../servers/hosts/releases.ts';
 import { until } from '../../support/deadline.ts';
 import { Regent, type Config } from './own-site/regent.ts';

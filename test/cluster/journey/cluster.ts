@@ -1,10 +1,10 @@
 /** The cluster of the local journey, and the user's data that every step must keep. */
 import assert from 'node:assert/strict';
 import { rmSync, statSync } from 'node:fs';
-import { commandVersion } from '../../../src/provision/versions/manifest.ts';
-import { readStatusOf } from '../../../src/targets/local/access/api.ts';
-import { readClusterFiles } from '../../../src/targets/local/access/cluster-files.ts';
-import { versions } from '../../../src/targets/local/versions/store.ts';
+import { commandVersion } from '../../../src/host/versions/manifest.ts';
+import { readStatusOf } from '../../../src/modes/local/access/api.ts';
+import { readClusterFiles } from '../../../src/modes/local/access/cluster-files.ts';
+import { versions } from '../../../src/modes/local/versions/store.ts';
 import { temporaryFolder } from '../../package/installation.ts';
 import { JupyterClient } from '../../servers/hosts/site/jupyter-client.ts';
 import { writeNotebook } from '../../support/job-notebooks.ts';

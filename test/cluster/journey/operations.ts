@@ -6,7 +6,7 @@ import { before, test } from 'node:test';
 import type { Job } from '../../../src/domain/jobs/job.ts';
 import type { LostVariable } from '../../../src/domain/jupyter/kernels.ts';
 import type { ClusterStatus } from '../../../src/domain/monitoring/status.ts';
-import { readStatusOf } from '../../../src/targets/local/access/api.ts';
+import { readStatusOf } from '../../../src/modes/local/access/api.ts';
 import { until } from '../../support/deadline.ts';
 import { writeNotebook } from '../../support/job-notebooks.ts';
 import { asUser, docker, eventually, idOf, members, succeeds } from '../rig/lifecycle/etcd-client.ts';

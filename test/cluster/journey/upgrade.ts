@@ -1,9 +1,9 @@
 /** Starts the last release, and upgrades it with this checkout's npm package. rig/upgrade.test.ts has the longer cases. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { nodeImage } from '../../../src/provision/image/image.ts';
-import { commandVersion } from '../../../src/provision/versions/manifest.ts';
-import type { UpgradePlan } from '../../../src/targets/operations/upgrade-plan.ts';
+import { nodeImage } from '../../../src/host/image/image.ts';
+import { commandVersion } from '../../../src/host/versions/manifest.ts';
+import type { UpgradePlan } from '../../../src/operations/upgrade-plan.ts';
 import type { LocalStatus } from '../../servers/hosts/hosted-cluster.ts';
 import { lastRelease } from '../../servers/hosts/releases.ts';
 import { assertOnlyEtcdHasPriority } from '../rig/cpu-weights.ts';

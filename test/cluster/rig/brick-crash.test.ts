@@ -11,7 +11,7 @@ const laterChanges = { kept: 'true', deleted: 'rm -r x', renamed: 'mv x y', repl
 describe('cleaning a brick', { skip: process.getuid?.() === 0 ? false : 'needs root' }, () => {
   const cleanup = new AsyncDisposableStack();
   let volume: Volume;
-  const script = join(import.meta.dirname, '../../../src/provision/gluster_guards/__main__.py');
+  const script = join(import.meta.dirname, '../../../src/storage/gluster_guards/__main__.py');
   const clean = () => volume.sh(`python3 -IBS ${script} clean_brick ${volume.brick(0)} /run/gluster/vols/share/*-brick0.pid`);
   const contents = (folder: string) => volume.sh(`cd ${folder}; { find . -printf '%p %y %l\\n'; grep -r . || true; } | sort`);
 

@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict';
 import { mkdtempDisposableSync } from 'node:fs';
 import { test } from 'node:test';
-import type { HookContext } from '../../../src/targets/servers/part.ts';
-import { makeBrickSynchronous } from '../../../src/targets/servers/parts/gluster/brick.ts';
-import { hostPaths } from '../../../src/targets/servers/paths.ts';
+import type { HookContext } from '../../../src/modes/servers/part.ts';
+import { makeBrickSynchronous } from '../../../src/modes/servers/parts/gluster/brick.ts';
+import { hostPaths } from '../../../src/modes/servers/paths.ts';
 import { command } from '../../../src/util/process.ts';
 
 test('the files of a brick that was copied to another disk become synchronous, but not the targets of its links', async (t) => {

@@ -1,7 +1,7 @@
 /** The CPU weights of a running local cluster. */
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
-import { clusterCgroup, etcdCgroup, hierarchies, servicesCpuCgroup } from '../../../src/targets/local/host/cgroups.ts';
+import { clusterCgroup, etcdCgroup, hierarchies, servicesCpuCgroup } from '../../../src/modes/local/host/cgroups.ts';
 import { tryRead } from '../../../src/util/files.ts';
 import { until } from '../../support/deadline.ts';
 

@@ -9,9 +9,9 @@ import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { afterEach, beforeEach, test } from 'node:test';
 import { readSettings } from '../../../src/domain/settings.ts';
-import { dataProblems, dataProgram, isSettled, recordedFolders, recordFile } from '../../../src/provision/data-folders/folder.ts';
-import { chooseDataFolders } from '../../../src/targets/data-folders/choose.ts';
-import { mountPointsUnder, mounts, removeFolder, unmountUnder } from '../../../src/targets/local/host/mounts.ts';
+import { dataProblems, dataProgram, isSettled, recordedFolders, recordFile } from '../../../src/storage/data-folders/folder.ts';
+import { chooseDataFolders } from '../../../src/storage/data-folders/choose.ts';
+import { mountPointsUnder, mounts, removeFolder, unmountUnder } from '../../../src/modes/local/host/mounts.ts';
 import { replaceFile } from '../../../src/util/files.ts';
 import { installationRoot } from '../../../src/util/installation.ts';
 import { command } from '../../../src/util/process.ts';
@@ -260,7 +260,7 @@ test('a folder without access is refused with advice that fits its file system',
   const check = async (path: string, type: string, options = 'rw'): Promise<string> => {
     const script = `sed 's/tmpfs mocked .*/${type} server ${options}/' /proc/$$/mountinfo >${work}/table
       mount --bind ${work}/table /proc/$$/mountinfo; exec setpriv --bounding-set=-dac_override,-dac_read_search --inh-caps=-all "$@"`;
-    const program = [process.execPath, join(installationRoot, 'src/targets/data-folders/check-main.ts')];
+    const program = [process.execPath, join(installationRoot, 'src/storage/data-folders/check-main.ts')];
     const input = JSON.stringify({ entry: join(work, 'mnt', path), settings: readSettings([]) });
     const { message = 'accepted', next = '' } = JSON.parse(
       await command('unshare', ['-m', 'sh', '-ec', script, 'sh', ...program], { input }),

@@ -7,16 +7,16 @@
 import { spawnSync } from 'node:child_process';
 import { readdirSync, readFileSync } from 'node:fs';
 import { createClusterStore } from '../../../src/adapters/store/cluster-store.ts';
-import { keyPath, readClusterFiles, socketPath } from '../../../src/targets/local/access/cluster-files.ts';
-import { readAuthHeaders } from '../../../src/embedded/mesos/credentials.ts';
+import { keyPath, readClusterFiles, socketPath } from '../../../src/modes/local/access/cluster-files.ts';
+import { readAuthHeaders } from '../../../src/stand-ins/mesos/credentials.ts';
 import { createEtcdJsonClient } from '../../../src/adapters/clients/etcd-json.ts';
-import type { LocalCluster } from '../../../src/targets/local/description.ts';
-import { nodeImage } from '../../../src/provision/image/image.ts';
-import { mesosCredentials } from '../../../src/targets/local/control-plane/mesos-credentials.ts';
+import type { LocalCluster } from '../../../src/modes/local/description.ts';
+import { nodeImage } from '../../../src/host/image/image.ts';
+import { mesosCredentials } from '../../../src/modes/local/control-plane/mesos-credentials.ts';
 import { leadingMaster } from './leading-master.ts';
-import { readInspectorUrl } from '../../../src/targets/operations/inspector-url.ts';
-import { localCluster } from '../../../src/targets/local/cluster.ts';
-import { readStatus } from '../../../src/targets/local/access/api.ts';
+import { readInspectorUrl } from '../../../src/operations/inspector-url.ts';
+import { localCluster } from '../../../src/modes/local/cluster.ts';
+import { readStatus } from '../../../src/modes/local/access/api.ts';
 
 export async function secretsOf(
   name: string,

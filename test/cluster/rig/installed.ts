@@ -1,7 +1,7 @@
 /** Regent from an npm installation. The package suite shows that both sources install the same files; TEST_SOURCE=git selects the other. */
 import { globSync, mkdirSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
-import { cacheDirectory } from '../../../src/provision/image/image.ts';
+import { cacheDirectory } from '../../../src/host/image/image.ts';
 import { command } from '../../../src/util/process.ts';
 import { install, timeoutMs } from '../../package/installation.ts';
 

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
 import { limits } from '../../../src/machines/shared/limits.ts';
-import { readStatusOf } from '../../../src/targets/local/access/api.ts';
+import { readStatusOf } from '../../../src/modes/local/access/api.ts';
 import { tryCommand } from '../../../src/util/process.ts';
 import { until } from '../../support/deadline.ts';
 import { asRoot, docker, eventually, exec, idOf, members, put, read, succeeds } from './lifecycle/etcd-client.ts';

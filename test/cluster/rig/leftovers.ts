@@ -2,10 +2,10 @@
 import { readdirSync } from 'node:fs';
 import { tryRead } from '../../../src/util/files.ts';
 import { tryCommand } from '../../../src/util/process.ts';
-import { clusterPids } from '../../../src/targets/local/host/cgroups.ts';
-import { clusterPaths } from '../../../src/targets/local/description.ts';
-import { linkName } from '../../../src/targets/local/settings/settings.ts';
-import { describeProcess, findLeftovers } from '../../../src/targets/local/host/leftovers.ts';
+import { clusterPids } from '../../../src/modes/local/host/cgroups.ts';
+import { clusterPaths } from '../../../src/modes/local/description.ts';
+import { linkName } from '../../../src/modes/local/settings/settings.ts';
+import { describeProcess, findLeftovers } from '../../../src/modes/local/host/leftovers.ts';
 
 /** Like `findLeftovers`, plus packet rules, routes, and processes with one of the cluster's paths in their command line. */
 export async function leftovers(name: string): Promise<readonly string[]> {

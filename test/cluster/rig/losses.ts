@@ -2,12 +2,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { createHash } from 'node:crypto';
-import { readAuthHeaders } from '../../../src/embedded/mesos/credentials.ts';
-import { clusterPids, removeCgroups, cgroupsOf } from '../../../src/targets/local/host/cgroups.ts';
-import { readDescription, clusterPaths } from '../../../src/targets/local/description.ts';
-import { linksOf, namespacesOf } from '../../../src/targets/local/host/leftovers.ts';
-import { mesosCredentials } from '../../../src/targets/local/control-plane/mesos-credentials.ts';
-import { removeFolder, unmountUnder } from '../../../src/targets/local/host/mounts.ts';
+import { readAuthHeaders } from '../../../src/stand-ins/mesos/credentials.ts';
+import { clusterPids, removeCgroups, cgroupsOf } from '../../../src/modes/local/host/cgroups.ts';
+import { readDescription, clusterPaths } from '../../../src/modes/local/description.ts';
+import { linksOf, namespacesOf } from '../../../src/modes/local/host/leftovers.ts';
+import { mesosCredentials } from '../../../src/modes/local/control-plane/mesos-credentials.ts';
+import { removeFolder, unmountUnder } from '../../../src/modes/local/host/mounts.ts';
 import { tryCommand } from '../../../src/util/process.ts';
 import { until } from '../../support/deadline.ts';
 import { slow } from '../../support/tags.ts';

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
-import { mountOptions, nameCachingMountOptions, staleLimitMs } from '../../../src/provision/storage.ts';
+import { mountOptions, nameCachingMountOptions, staleLimitMs } from '../../../src/storage/gluster.ts';
 import { ci, slow } from '../../support/tags.ts';
 import { countUnderLock, createHunt, everyChange } from './share-cache/hunt.ts';
 import { createVolume, type Volume } from './share-cache/volume.ts';

@@ -2,7 +2,7 @@
 /** Hunts for stale reads after a brick has missed changes, with the file model of `chaos mix` as the judge. Needs no cluster. */
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
-import { nameCachingMountOptions } from '../../../src/provision/storage.ts';
+import { nameCachingMountOptions } from '../../../src/storage/gluster.ts';
 import { ci, slow } from '../../support/tags.ts';
 import { createHunt, everyChange } from './share-cache/hunt.ts';
 import { createVolume, type Volume } from './share-cache/volume.ts';

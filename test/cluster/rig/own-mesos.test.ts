@@ -7,7 +7,7 @@ import { createServer, type Server } from 'node:http';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { createCalicoDatastore, type EtcdServers } from '../../../src/adapters/calico/datastore.ts';
-import { imageConfig } from '../../../src/provision/image/image.ts';
+import { imageConfig } from '../../../src/host/image/image.ts';
 import { clusterName } from '../../support/cluster-name.ts';
 import { until } from '../../support/deadline.ts';
 import { freePort } from '../../support/free-ports.ts';
@@ -82,7 +82,7 @@ describe('local infrastructure for an external Mesos', () => {
   });
 
   test("no Mesos is started, and each agent's command enters its own network and mounts", async () => {
-    assert.equal((await run('pgrep', ['-f', `embedded/mesos.*${name}`])).out, '');
+    assert.equal((await run('pgrep', ['-f', `stand-ins/mesos.*${name}`])).out, '');
     for (const [k, agent] of cluster.agents.entries()) {
       const { out } = await asAgent(
         k,

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { after, before, describe, test } from 'node:test';
 import { promisify } from 'node:util';
-import { packetRules } from '../../../src/targets/local/network/packet-rules.ts';
+import { packetRules } from '../../../src/modes/local/network/packet-rules.ts';
 import { sh, World, type Container } from './felix/agents.ts';
 
 const port = 5_050;

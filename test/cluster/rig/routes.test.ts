@@ -10,15 +10,15 @@ import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
 import { assign, emptyBlock, stringifyExact, type Block } from '../../../src/protocols/calico/ipam.ts';
-import { clusterPaths, writeDescription, type LocalCluster } from '../../../src/targets/local/description.ts';
+import { clusterPaths, writeDescription, type LocalCluster } from '../../../src/modes/local/description.ts';
 import { MachineError } from '../../../src/domain/errors.ts';
-import { ensureFirewallOpen, tableOf } from '../../../src/targets/local/network/firewall.ts';
-import { journalOf } from '../../../src/targets/local/host/journal.ts';
+import { ensureFirewallOpen, tableOf } from '../../../src/modes/local/network/firewall.ts';
+import { journalOf } from '../../../src/modes/local/host/journal.ts';
 import { withLock } from '../../../src/util/lock.ts';
-import { repairHostResources } from '../../../src/targets/local/upkeep/host-reconciler.ts';
-import { isMountPoint } from '../../../src/targets/local/host/mounts.ts';
-import { createNetwork } from '../../../src/targets/local/network/network.ts';
-import { linkName } from '../../../src/targets/local/settings/settings.ts';
+import { repairHostResources } from '../../../src/modes/local/upkeep/host-reconciler.ts';
+import { isMountPoint } from '../../../src/modes/local/host/mounts.ts';
+import { createNetwork } from '../../../src/modes/local/network/network.ts';
+import { linkName } from '../../../src/modes/local/settings/settings.ts';
 import { clusterName } from '../../support/cluster-name.ts';
 import { isFullRun } from '../../support/extent.ts';
 import { Deadline, until } from '../../support/deadline.ts';
@@ -121,7 +121,7 @@ describe("the upkeep of a local cluster's network", { concurrency: 1, skip: !can
     };
     await until('etcd takes the blocks', () => put(borrowed) && put(emptyBlock('10.251.64.64/26', 'agent2', 1n)), 60_000);
     children.push(
-      spawn(process.execPath, [join(import.meta.dirname, '../../../src/targets/local/upkeep.ts'), name], {
+      spawn(process.execPath, [join(import.meta.dirname, '../../../src/modes/local/upkeep.ts'), name], {
         stdio: ['ignore', 'pipe', 'inherit'],
       }),
     );

@@ -5,17 +5,17 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
-import { firewall } from '../../../src/targets/servers/parts/firewall.ts';
-import { forwardingMarker } from '../../../src/targets/servers/parts/forwarding.ts';
-import { gatewayAccount } from '../../../src/targets/servers/parts/gateway-account.ts';
-import { meshDevice } from '../../../src/targets/servers/parts/mesh.ts';
-import { hostPaths } from '../../../src/targets/servers/paths.ts';
+import { firewall } from '../../../src/modes/servers/parts/firewall.ts';
+import { forwardingMarker } from '../../../src/modes/servers/parts/forwarding.ts';
+import { gatewayAccount } from '../../../src/modes/servers/parts/gateway-account.ts';
+import { meshDevice } from '../../../src/modes/servers/parts/mesh.ts';
+import { hostPaths } from '../../../src/modes/servers/paths.ts';
 import { installFile } from '../../../src/util/files.ts';
 import { installationRoot } from '../../../src/util/installation.ts';
 import { closeInput, Namespace } from '../../servers/hosts/site/namespace.ts';
 import { until } from '../../support/deadline.ts';
 import { ci } from '../../support/tags.ts';
-import { deploymentOf, hostOf } from '../../unit/targets/servers/engine-fixtures.ts';
+import { deploymentOf, hostOf } from '../../unit/modes/servers/engine-fixtures.ts';
 
 /** Each peer has the address `NETWORK.2`, and routes through the server at `NETWORK.1`. */
 const peers = {
@@ -98,7 +98,7 @@ describe('a server that did not forward before', { skip: process.getuid?.() === 
   });
 
   test('keeps these rules for a second cluster, which finds forwarding enabled', async () => {
-    const imports = `import { wasForwardingOff } from '${import.meta.resolve('../../../src/targets/servers/parts/forwarding.ts')}'`;
+    const imports = `import { wasForwardingOff } from '${import.meta.resolve('../../../src/modes/servers/parts/forwarding.ts')}'`;
     const script = `${imports}; process.stdout.write(String(wasForwardingOff(${JSON.stringify(hostPaths('second', root))})))`;
     assert.equal((await server.run([process.execPath, '--eval', script])).stdout, 'true');
   });

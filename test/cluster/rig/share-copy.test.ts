@@ -5,7 +5,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
-import { copyShare, requireSameFiles } from '../../../src/provision/share-copy.ts';
+import { copyShare, requireSameFiles } from '../../../src/storage/share-copy.ts';
 import { command } from '../../../src/util/process.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'regent-copy-'));

@@ -6,9 +6,9 @@ import { existsSync, mkdirSync, readFileSync, renameSync, rmSync } from 'node:fs
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { after, before, test } from 'node:test';
-import { clusterPaths, readDescription, readFormerDescription, servicesFolder } from '../../../src/targets/local/description.ts';
-import { stopService } from '../../../src/targets/local/host/services.ts';
-import { brickStates } from '../../../src/targets/local/share/gluster/bricks.ts';
+import { clusterPaths, readDescription, readFormerDescription, servicesFolder } from '../../../src/modes/local/description.ts';
+import { stopService } from '../../../src/modes/local/host/services.ts';
+import { brickStates } from '../../../src/modes/local/share/gluster/bricks.ts';
 import { command, tryCommand } from '../../../src/util/process.ts';
 import { prepareRelease } from '../../servers/hosts/releases.ts';
 import { until } from '../../support/deadline.ts';

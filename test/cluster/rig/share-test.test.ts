@@ -1,9 +1,9 @@
 /** The test of a provided share, on three clients of a bare GlusterFS volume. Needs no cluster. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { mountOptions } from '../../../src/provision/storage.ts';
-import { inSequence } from '../../../src/targets/servers/server.ts';
-import { testShare, type ShareProblem } from '../../../src/targets/servers/share-test/run.ts';
+import { mountOptions } from '../../../src/storage/gluster.ts';
+import { inSequence } from '../../../src/modes/servers/server.ts';
+import { testShare, type ShareProblem } from '../../../src/modes/servers/share-test/run.ts';
 import { hostsWith } from '../../support/share-hosts.ts';
 import { createVolume } from './share-cache/volume.ts';
 

@@ -2,12 +2,12 @@
 /** What servers read after storage faults, on a bare volume. Needs no cluster. */
 import assert from 'node:assert/strict';
 import { after, afterEach, before, describe, test, type TestContext } from 'node:test';
-import { underReplicatedFiles } from '../../../src/targets/servers/parts/gluster/open-files.ts';
+import { underReplicatedFiles } from '../../../src/modes/servers/parts/gluster/open-files.ts';
 import { shellQuote } from '../../../src/util/shell.ts';
 import { until } from '../../support/deadline.ts';
 import { isFullRun } from '../../support/extent.ts';
 import { ci, slow } from '../../support/tags.ts';
-import { addressOf, brickPid, createBareHosts, provision, type BareHosts } from './stale-reads/bare-hosts.ts';
+import { addressOf, brickPid, createBareHosts, storageSource, type BareHosts } from './stale-reads/bare-hosts.ts';
 import {
   allHosts,
   awaitConnections,
@@ -173,7 +173,7 @@ with rpc.connect("${addressOf(2)}", 24007, 10) as link:
       await hosts.sh(
         2,
         `file=$(echo run/gluster/vols/share/*.pid); ln -f $file kept.pid; kill -STOP $(<bricks.pid)
-        PYTHONPATH=${provision} ./enter /usr/bin/python3 -BSc '${signOut}' ${brickPid}
+        PYTHONPATH=${storageSource} ./enter /usr/bin/python3 -BSc '${signOut}' ${brickPid}
         ${hasPidFile ? '[ -e $file ] || ln kept.pid $file' : 'rm -f $file'}`,
       );
       assert.match(await hosts.sh(0, info), /not connected/);
@@ -191,7 +191,7 @@ with rpc.connect("${addressOf(2)}", 24007, 10) as link:
     rpc.call(link, (34123456, 1, 4), rpc.pack_text(b"${hosts.brick(2)}") + rpc.pack(24006, int(sys.argv[1])))`;
     const info = './enter gluster volume heal share info';
     await eventually(hosts, 2, 'test data/glusterd/regent-vols -nt run/gluster/vols/share/*.pid');
-    const pid = await hosts.sh(2, `PYTHONPATH=${provision} ./enter /usr/bin/python3 -BSc '${signIn}' ${brickPid}; echo ${brickPid}`);
+    const pid = await hosts.sh(2, `PYTHONPATH=${storageSource} ./enter /usr/bin/python3 -BSc '${signIn}' ${brickPid}; echo ${brickPid}`);
     await eventually(hosts, 0, `test "$(${info} | grep -c 'Status: Connected')" = 3`);
     assert.equal(await hosts.sh(2, `echo ${brickPid}`), pid);
     assert.match(await hosts.sh(2, 'cat bricks.log'), /removing port 24006/);

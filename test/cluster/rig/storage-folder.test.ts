@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { existsSync, renameSync, rmSync, statfsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
-import { clusterPaths } from '../../../src/targets/local/description.ts';
+import { clusterPaths } from '../../../src/modes/local/description.ts';
 import { command } from '../../../src/util/process.ts';
 import { followTutorial } from '../../browser/follow-tutorial.ts';
 import { runAsReader } from '../../browser/tutorial-steps.ts';

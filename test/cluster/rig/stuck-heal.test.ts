@@ -15,7 +15,7 @@ const depth = isFullRun ? 45 : 2;
 describe('unblocking the heal', { skip: process.getuid?.() === 0 ? false : 'needs root' }, () => {
   const cleanup = new AsyncDisposableStack();
   let volume: Volume;
-  const script = join(import.meta.dirname, '../../../src/provision/gluster_guards/__main__.py');
+  const script = join(import.meta.dirname, '../../../src/storage/gluster_guards/__main__.py');
   const unblock = async (): Promise<string> => {
     let output = '';
     for (const brick of [0, 1, 2]) {

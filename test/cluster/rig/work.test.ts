@@ -4,7 +4,7 @@ import { after, describe, test } from 'node:test';
 import { isDeepStrictEqual } from 'node:util';
 import type { ApiClient } from '../../../src/api/client.ts';
 import type { ContainerStatus } from '../../../src/domain/monitoring/status.ts';
-import { localApi } from '../../../src/targets/local/access/api.ts';
+import { localApi } from '../../../src/modes/local/access/api.ts';
 import { JupyterClient } from '../../servers/hosts/site/jupyter-client.ts';
 import { until } from '../../support/deadline.ts';
 import { members } from './lifecycle/etcd-client.ts';

@@ -4,7 +4,7 @@ import { mkdirSync, mkdtempSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { ClusterState } from '../../../src/adapters/backup/manifest.ts';
-import { pythonDirectory } from '../../../src/provision/image/image.ts';
+import { pythonDirectory } from '../../../src/host/image/image.ts';
 
 const scratch = mkdtempSync(join(tmpdir(), 'regent-backup-'));
 process.on('exit', () => execFileSync('sh', ['-c', 'chmod -R u+rwx "$0"; rm -rf "$0"', scratch]));

@@ -3,8 +3,8 @@ import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { BackupRepository } from '../../../src/adapters/backup/repository.ts';
-import { clusterPaths } from '../../../src/targets/local/description.ts';
-import { emptySavedSettings, writeSavedSettings } from '../../../src/targets/local/settings/saved-settings.ts';
+import { clusterPaths } from '../../../src/modes/local/description.ts';
+import { emptySavedSettings, writeSavedSettings } from '../../../src/modes/local/settings/saved-settings.ts';
 import { assertRefused, regent } from '../../support/api/processes.ts';
 import { cluster, newFolder, emptyState } from './fixtures.ts';
 

@@ -10,7 +10,7 @@ import { test } from 'node:test';
 import { BackupRepository } from '../../../src/adapters/backup/repository.ts';
 import { restic } from '../../../src/adapters/backup/restic.ts';
 import { RegentError } from '../../../src/domain/errors.ts';
-import { chooseBackup } from '../../../src/targets/backup/choose-backup.ts';
+import { chooseBackup } from '../../../src/operations/backup/choose-backup.ts';
 import { until } from '../../support/deadline.ts';
 import { cluster, emptyState, newFolder } from './fixtures.ts';
 

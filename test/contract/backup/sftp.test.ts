@@ -8,7 +8,7 @@ import { buffer } from 'node:stream/consumers';
 import { test } from 'node:test';
 import { checkAccess } from '../../../src/adapters/backup/access.ts';
 import { BackupRepository } from '../../../src/adapters/backup/repository.ts';
-import { nodeImage } from '../../../src/provision/image/image.ts';
+import { nodeImage } from '../../../src/host/image/image.ts';
 import { until } from '../../support/deadline.ts';
 import { start } from '../servers.ts';
 import { freePort } from '../../support/free-ports.ts';

@@ -13,7 +13,7 @@ import { probeGateway } from '../../../src/adapters/readiness.ts';
 import { issueCertificate, makeTlsAuthority, type KeyedCertificate } from '../../../src/adapters/tls/authority.ts';
 import { makeCertificate } from '../../../src/adapters/tls/own-certificate.ts';
 import { createReadinessProbe } from '../../../src/gateway/readiness.ts';
-import { probeReadiness } from '../../../src/targets/servers/parts/floating-address/probe.ts';
+import { probeReadiness } from '../../../src/modes/servers/parts/floating-address/probe.ts';
 import { until, within } from '../../support/deadline.ts';
 import { listening, TestEtcd, start } from '../servers.ts';
 import { ask, Gateway, Upstream } from './fixtures.ts';

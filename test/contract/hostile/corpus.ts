@@ -1,6 +1,6 @@
 /** Valid messages of frameworks, operators, agents and the master, as seeds for mutation. */
 import { encode, decode, type Message } from '../../../src/protocols/mesos/codec.ts';
-import type { Registration, Report, ToAgent } from '../../../src/embedded/mesos/agent-protocol.ts';
+import type { Registration, Report, ToAgent } from '../../../src/stand-ins/mesos/agent-protocol.ts';
 import { readScenario } from '../mesos/recordings.ts';
 
 const exchanges = ['life', 'faults', 'protobuf']

@@ -5,7 +5,7 @@ import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { after, describe, test } from 'node:test';
-import { nodeImage } from '../../../src/provision/image/image.ts';
+import { nodeImage } from '../../../src/host/image/image.ts';
 import { slow } from '../../support/tags.ts';
 import { callOnHost, restrictMount, type BuildHost } from './build-host.ts';
 import { serveArchive, type DebianArchive, type DebianPackage } from './debian-archive.ts';

@@ -3,9 +3,9 @@ import { test } from 'node:test';
 import { cp, mkdir, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { MachineError } from '../../../src/domain/errors.ts';
-import { cacheDirectory, nodeImage, rootfsDirectory } from '../../../src/provision/image/image.ts';
-import { installWheel } from '../../../src/provision/image/own-wheel.ts';
-import { inTemporaryFolder } from '../../../src/provision/image/steps.ts';
+import { cacheDirectory, nodeImage, rootfsDirectory } from '../../../src/host/image/image.ts';
+import { installWheel } from '../../../src/host/image/own-wheel.ts';
+import { inTemporaryFolder } from '../../../src/host/image/steps.ts';
 import { command } from '../../../src/util/process.ts';
 import { slow } from '../../support/tags.ts';
 

@@ -3,13 +3,13 @@ import { spawn, type ChildProcess } from 'node:child_process';
 import { globSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { signalCommand } from '../../../src/embedded/mesos/agent/executor.ts';
+import { signalCommand } from '../../../src/stand-ins/mesos/agent/executor.ts';
 import { until, within } from '../../support/deadline.ts';
 import { freePort } from '../../support/free-ports.ts';
 import { FakeZooKeeper } from '../mesos-client/fake-zookeeper.ts';
 import { FakeDocker } from './fake-docker.ts';
 
-const programs = join(import.meta.dirname, '../../../src/embedded/mesos');
+const programs = join(import.meta.dirname, '../../../src/stand-ins/mesos');
 const timeoutMs = 40_000;
 /** Polls a condition. A failed request counts as false, and one that hangs fails the wait. */
 const waitFor = (what: string, condition: () => Promise<boolean>): Promise<boolean> =>

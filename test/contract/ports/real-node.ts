@@ -7,8 +7,8 @@ import { mkdtempSync, readFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { promisify } from 'node:util';
-import { removeLargeFolder } from '../../../src/targets/local/host/mounts.ts';
-import { nodeImage } from '../../../src/provision/image/image.ts';
+import { removeLargeFolder } from '../../../src/modes/local/host/mounts.ts';
+import { nodeImage } from '../../../src/host/image/image.ts';
 import { skipUnless } from '../../support/prerequisites.ts';
 
 /** The reason to skip tests that need a real container, or false. */

@@ -4,8 +4,8 @@
  */
 import { existsSync, linkSync, mkdirSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
-import { buildImage } from '../../../src/provision/image/build.ts';
-import { baseLocks, cacheDirectory, nodeImage, renewedFile, type NotebookPackages } from '../../../src/provision/image/image.ts';
+import { buildImage } from '../../../src/host/image/build.ts';
+import { baseLocks, cacheDirectory, nodeImage, renewedFile, type NotebookPackages } from '../../../src/host/image/image.ts';
 
 /** The versions and hashes of what the tools add to the node image. */
 const lockFile = join(import.meta.dirname, 'requirements.txt');

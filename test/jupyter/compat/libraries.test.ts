@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { baseLocks, pythonDirectory } from '../../../src/provision/image/image.ts';
+import { baseLocks, pythonDirectory } from '../../../src/host/image/image.ts';
 import { tryCommand } from '../../../src/util/process.ts';
 import { provideCondaEnvironment } from '../../support/python/environment.ts';
 

@@ -7,7 +7,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import type { Page } from 'playwright-core';
-import { packagesOf } from '../../../src/provision/image/image.ts';
+import { packagesOf } from '../../../src/host/image/image.ts';
 import { capture } from '../../browser/tutorial-steps.ts';
 import { Gateway } from '../../contract/gateway/fixtures.ts';
 import { isInNamespace, rerunInNamespace } from '../../contract/namespace.ts';

@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { get as httpGet } from 'node:http';
 import { after, before, describe, test } from 'node:test';
 import { WebSocket } from 'ws';
-import { runCell } from '../../../src/verify/jupyter-probe.ts';
+import { runCell } from '../../../src/operations/verify/jupyter-probe.ts';
 import { openEtcdAuthority } from '../../../src/adapters/etcd/authority.ts';
 import { openAuthority } from '../../../src/adapters/ssh/authority.ts';
 import { createNodeShell, type NodeShellOptions } from '../../../src/adapters/ssh/node-shell.ts';

@@ -10,7 +10,7 @@ import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { script } from '../../../src/adapters/ssh/scripts.ts';
 import { shellQuote } from '../../../src/util/shell.ts';
-import { runCell } from '../../../src/verify/jupyter-probe.ts';
+import { runCell } from '../../../src/operations/verify/jupyter-probe.ts';
 import type { NodeEvent, NodeShell } from '../../../src/ports/node-shell.ts';
 import { longCellTimeout, until } from '../../support/deadline.ts';
 import { environmentCases, timezone } from './environment-cases.ts';

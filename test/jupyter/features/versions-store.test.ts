@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { pythonDirectory } from '../../../src/provision/image/image.ts';
+import { pythonDirectory } from '../../../src/host/image/image.ts';
 import { tryCommand } from '../../../src/util/process.ts';
 import { provideTestEnvironment } from '../../support/python/environment.ts';
 

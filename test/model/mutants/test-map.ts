@@ -36,7 +36,7 @@ const mapped: Readonly<Record<string, readonly string[]>> = {
   'actors/lease': ['unit/adapters/store/daemon-lock', 'unit/adapters/store/slow-store'],
   'machines/changes/local-change': ['model/statecharts/local-change'],
   'domain/changes/local-plan': ['model/statecharts/local-change'],
-  'domain/backup': ['model/statecharts/backups', 'model/sim/backups', 'unit/machines/backups', 'unit/targets/backup/choice'],
+  'domain/backup': ['model/statecharts/backups', 'model/sim/backups', 'unit/machines/backups', 'unit/operations/backup/choice'],
   'machines/backups': ['model/statecharts/backups', 'model/sim/backups', 'unit/machines/backups'],
   'actors/backup': ['model/sim/backups', 'unit/machines/backups'],
   'machines/jobs': ['model/sim/jobs'],

@@ -5,7 +5,7 @@ import { spawnSync } from 'node:child_process';
 import { test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
 import { simulate } from '#simulate';
-import { LiveWorld } from '../../../src/demo/live-world.ts';
+import { LiveWorld } from '../../../src/sim/demo/live-world.ts';
 import { faults } from '../../../src/sim/faults.ts';
 import { Random } from '../../../src/sim/random.ts';
 

@@ -2,7 +2,7 @@
 /** Under every fault of the demo, the inspector's headline must not show a better status than an external client experiences. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { LiveWorld } from '../../../src/demo/live-world.ts';
+import { LiveWorld } from '../../../src/sim/demo/live-world.ts';
 import { clusterIn } from '../../../src/inspector/facts.ts';
 import { headlineOf, type Headline } from '../../../src/inspector/web/headline.ts';
 import { limits } from '../../../src/machines/shared/limits.ts';

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
-import { LiveWorld } from '../../../src/demo/live-world.ts';
+import { LiveWorld } from '../../../src/sim/demo/live-world.ts';
 import { taskIdsIn } from '../../../src/domain/containers/container-labels.ts';
 import { incidentsOf } from '../../../src/inspector/web/incidents.ts';
 import { walkthroughOf } from '../../../src/inspector/web/walkthrough.ts';

@@ -10,7 +10,7 @@ const volume = await createVolume(cleanup, { 'auth.allow': '10.*' });
 await volume.mount();
 // Like a server's client, this one has strict locks on all bricks.
 const share = await volume.mountAgain([]);
-const python = ['env', `PYTHONPATH=${join(import.meta.dirname, '../../../src/provision')}`, 'python3', '-BS'];
+const python = ['env', `PYTHONPATH=${join(import.meta.dirname, '../../../src/storage')}`, 'python3', '-BS'];
 const capture = async (...args: string[]): Promise<unknown> =>
   JSON.parse(await volume.run(...python, join(import.meta.dirname, 'capture.py'), ...args));
 const eventually = (script: string): Promise<string> => until(script, () => volume.sh(script).catch(() => null), 60_000, 200);

@@ -2,7 +2,7 @@
 import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, readFileSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { cacheDirectory } from '../../../src/provision/image/image.ts';
+import { cacheDirectory } from '../../../src/host/image/image.ts';
 import { command } from '../../../src/util/process.ts';
 
 export const suites = { 12: 'bookworm', 13: 'trixie' } as const;

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
-import type { LocalCluster } from '../../../src/targets/local/description.ts';
+import type { LocalCluster } from '../../../src/modes/local/description.ts';
 import { until } from '../../support/deadline.ts';
 import { TestHost, type Launcher } from './test-host.ts';
 

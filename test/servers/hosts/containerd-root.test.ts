@@ -7,7 +7,7 @@ import { test } from 'node:test';
 import { Namespace } from './site/namespace.ts';
 
 const migration = `
-  const { migrateContainerdRoot } = await import(${JSON.stringify(import.meta.resolve('../../../src/targets/local/docker/docker.ts'))});
+  const { migrateContainerdRoot } = await import(${JSON.stringify(import.meta.resolve('../../../src/modes/local/docker/docker.ts'))});
   await migrateContainerdRoot({ stateDir: process.argv[1] }, console.log);`;
 
 test("containerd's data moves to the disk that is mounted at docker, and stays in place if that disk is full", async (t) => {

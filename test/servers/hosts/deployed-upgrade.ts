@@ -2,11 +2,11 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
-import { nodeImage } from '../../../src/provision/image/image.ts';
-import { commandVersion } from '../../../src/provision/versions/manifest.ts';
-import type { UpgradePlan } from '../../../src/targets/operations/upgrade-plan.ts';
-import { unitName } from '../../../src/targets/servers/paths.ts';
-import type { FileVersion } from '../../../src/targets/ssh/versions.ts';
+import { nodeImage } from '../../../src/host/image/image.ts';
+import { commandVersion } from '../../../src/host/versions/manifest.ts';
+import type { UpgradePlan } from '../../../src/operations/upgrade-plan.ts';
+import { unitName } from '../../../src/modes/servers/paths.ts';
+import type { FileVersion } from '../../../src/operations/ssh/versions.ts';
 import { statusOf } from './operator-checks.ts';
 import { prepareRelease, type Release } from './releases.ts';
 import type { DeployedCluster } from './site/deployed-cluster.ts';

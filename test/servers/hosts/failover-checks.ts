@@ -1,7 +1,7 @@
 /** `switchover`, `chaos kill-leader` and `history` against a healthy deployment, from the workstation. */
 import assert from 'node:assert/strict';
 import type { Failover } from '../../../src/domain/monitoring/failovers.ts';
-import type { RoundSummary } from '../../../src/verify/chaos/round.ts';
+import type { RoundSummary } from '../../../src/operations/verify/chaos/round.ts';
 import { assertFails } from './operator-checks.ts';
 import type { DeployedCluster } from './site/deployed-cluster.ts';
 

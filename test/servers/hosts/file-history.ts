@@ -1,6 +1,6 @@
 /** An overwritten and a deleted file, whose earlier versions must outlast an upgrade and a restore. */
 import assert from 'node:assert/strict';
-import type { FileVersion } from '../../../src/targets/ssh/versions.ts';
+import type { FileVersion } from '../../../src/operations/ssh/versions.ts';
 import { shellQuote } from '../../../src/util/shell.ts';
 import type { HostedCluster } from './hosted-cluster.ts';
 

@@ -1,7 +1,7 @@
 /** A host's power cut and `undeploy`, for a new and for an upgraded deployment. */
 import assert from 'node:assert/strict';
 import type { TestContext } from 'node:test';
-import { hostPaths } from '../../../src/targets/servers/paths.ts';
+import { hostPaths } from '../../../src/modes/servers/paths.ts';
 import { historyOf } from './failover-checks.ts';
 import { checkPowerCutReplay } from './incident-checks.ts';
 import { checkWithHostDown } from './operator-checks.ts';

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { after, before, describe, test } from 'node:test';
-import { atLowPriority } from '../../../src/provision/low-priority.ts';
+import { atLowPriority } from '../../../src/host/low-priority.ts';
 import { shellQuote } from '../../../src/util/shell.ts';
 import { TestHost } from './test-host.ts';
 

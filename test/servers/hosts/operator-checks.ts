@@ -5,7 +5,7 @@ import { globSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs
 import { join } from 'node:path';
 import type { DeploymentStatus } from '../../../src/domain/monitoring/host-health.ts';
 import type { ClusterStatus } from '../../../src/domain/monitoring/status.ts';
-import { hostPaths, unitName } from '../../../src/targets/servers/paths.ts';
+import { hostPaths, unitName } from '../../../src/modes/servers/paths.ts';
 import { until } from '../../support/deadline.ts';
 import { assertSections, missingFrom } from '../../support/report.ts';
 import { tracesIn } from '../../cluster/rig/find-secrets.ts';

@@ -1,7 +1,7 @@
 /** The share test of `doctor` and `deploy`, over SSH. */
 import assert from 'node:assert/strict';
 import { dirname } from 'node:path';
-import type { Finding } from '../../../src/provision/checks/result.ts';
+import type { Finding } from '../../../src/host/checks/result.ts';
 import { assertFails } from './operator-checks.ts';
 import type { DeployedCluster } from './site/deployed-cluster.ts';
 import { sharedFolder } from './test-host.ts';

@@ -4,7 +4,7 @@
  */
 import { existsSync, linkSync, mkdirSync, readdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { cacheDirectory, nodeImage, type NodeImage } from '../../../src/provision/image/image.ts';
+import { cacheDirectory, nodeImage, type NodeImage } from '../../../src/host/image/image.ts';
 import { command } from '../../../src/util/process.ts';
 import { programEnvironment } from '../../../src/util/program-environment.ts';
 import { isFullRun } from '../../support/extent.ts';

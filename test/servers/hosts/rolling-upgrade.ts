@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { appendFileSync, existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import type { UpgradePlan } from '../../../src/targets/operations/upgrade-plan.ts';
+import type { UpgradePlan } from '../../../src/operations/upgrade-plan.ts';
 import { shellQuote } from '../../../src/util/shell.ts';
 import { until } from '../../support/deadline.ts';
 import { slow } from '../../support/tags.ts';

@@ -1,7 +1,7 @@
 /** Stale reads and under-replicated files on a deployment. */
 import assert from 'node:assert/strict';
-import { glusterLayout } from '../../../src/targets/servers/parts/gluster/layout.ts';
-import { hostPaths, unitName } from '../../../src/targets/servers/paths.ts';
+import { glusterLayout } from '../../../src/modes/servers/parts/gluster/layout.ts';
+import { hostPaths, unitName } from '../../../src/modes/servers/paths.ts';
 import { awaitConnections, awaitFastWrites, restartUnderLock, type ShareHosts } from '../../cluster/rig/stale-reads/cases.ts';
 import { statusOf } from './operator-checks.ts';
 import type { DeployedCluster } from './site/deployed-cluster.ts';

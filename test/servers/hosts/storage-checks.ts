@@ -1,8 +1,8 @@
 /** Faults of a server's storage processes and disk. */
 import assert from 'node:assert/strict';
 import type { TestContext } from 'node:test';
-import { glusterLayout } from '../../../src/targets/servers/parts/gluster/layout.ts';
-import { hostPaths, unitName } from '../../../src/targets/servers/paths.ts';
+import { glusterLayout } from '../../../src/modes/servers/parts/gluster/layout.ts';
+import { hostPaths, unitName } from '../../../src/modes/servers/paths.ts';
 import { succeeds } from '../../../src/util/attempt.ts';
 import { until } from '../../support/deadline.ts';
 import type { DeployedCluster } from './site/deployed-cluster.ts';

@@ -9,7 +9,7 @@ import { rm } from 'node:fs/promises';
 import type { Socket } from 'node:net';
 import { join, resolve } from 'node:path';
 import type { Readable, Writable } from 'node:stream';
-import { cacheDirectory } from '../../../src/provision/image/image.ts';
+import { cacheDirectory } from '../../../src/host/image/image.ts';
 import { command, tryCommand, type CommandResult } from '../../../src/util/process.ts';
 import { until, within } from '../../support/deadline.ts';
 import { baseArchive, type DebianRelease } from './base.ts';

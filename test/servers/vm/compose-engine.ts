@@ -2,8 +2,8 @@
 import { existsSync, globSync, mkdirSync, readFileSync, renameSync, rmSync } from 'node:fs';
 import { createHash } from 'node:crypto';
 import { join } from 'node:path';
-import { cacheDirectory, nodeImage } from '../../../src/provision/image/image.ts';
-import { commandVersion } from '../../../src/provision/versions/manifest.ts';
+import { cacheDirectory, nodeImage } from '../../../src/host/image/image.ts';
+import { commandVersion } from '../../../src/host/versions/manifest.ts';
 import { command } from '../../../src/util/process.ts';
 import { asUser, startDockerHost } from '../hosts/compose/docker-host.ts';
 import { linkOrCopy, thisCheckout } from '../hosts/test-host.ts';

@@ -2,7 +2,7 @@
 import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { cacheDirectory } from '../../../src/provision/image/image.ts';
+import { cacheDirectory } from '../../../src/host/image/image.ts';
 import { withLock } from '../../../src/util/lock.ts';
 import { command } from '../../../src/util/process.ts';
 import { suites, type DebianRelease } from '../hosts/base.ts';

@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict';
 import { dirname, join } from 'node:path';
 import { after, before, describe, test, type TestContext } from 'node:test';
-import { pythonDirectory } from '../../../src/provision/image/image.ts';
-import { inParallel } from '../../../src/targets/servers/server.ts';
-import { testShare } from '../../../src/targets/servers/share-test/run.ts';
+import { pythonDirectory } from '../../../src/host/image/image.ts';
+import { inParallel } from '../../../src/modes/servers/server.ts';
+import { testShare } from '../../../src/modes/servers/share-test/run.ts';
 import { command } from '../../../src/util/process.ts';
 import { shellQuote } from '../../../src/util/shell.ts';
 import { provideTestEnvironment } from '../../support/python/environment.ts';

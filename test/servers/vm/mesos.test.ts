@@ -1,7 +1,7 @@
 // @tags mesos
 /** A local cluster on the Mesos in the folder REGENT_TEST_MESOS, with cgroup v2. Its programs must run on Debian 12. */
 import assert from 'node:assert/strict';
-import { shellLine } from '../../../src/targets/local/control-plane/mesos.ts';
+import { shellLine } from '../../../src/modes/local/control-plane/mesos.ts';
 import { shellQuote } from '../../../src/util/shell.ts';
 import { mesosCommands, type Infrastructure } from '../../cluster/engines/mesos-commands.ts';
 import { until } from '../../support/deadline.ts';

@@ -1,5 +1,5 @@
 /** `npm run pycheck`: ruff and pyright on image/python alone. `./regent test scripts` includes both. */
-import { pythonDirectory } from '../../../src/provision/image/image.ts';
+import { pythonDirectory } from '../../../src/host/image/image.ts';
 import { pyright, ruff } from '../../scripts/linters.ts';
 
 for (const { exitCode, stdout, stderr } of await Promise.all([ruff([pythonDirectory]), pyright([])])) {

@@ -2,8 +2,8 @@
 import { hash } from 'node:crypto';
 import { existsSync, globSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { baseLocks, cacheDirectory, imageSources, pythonDirectory } from '../../../src/provision/image/image.ts';
-import { fetchWheels, pythonOf } from '../../../src/provision/image/wheels.ts';
+import { baseLocks, cacheDirectory, imageSources, pythonDirectory } from '../../../src/host/image/image.ts';
+import { fetchWheels, pythonOf } from '../../../src/host/image/wheels.ts';
 import { withLock } from '../../../src/util/lock.ts';
 import { command, tryCommand } from '../../../src/util/process.ts';
 

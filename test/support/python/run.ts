@@ -1,7 +1,7 @@
 /** Runs pytest on image/python, with its arguments: `./regent test python`. It needs neither root nor Docker. */
 import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
-import { pythonDirectory } from '../../../src/provision/image/image.ts';
+import { pythonDirectory } from '../../../src/host/image/image.ts';
 import { provideEnvironment, provideTestEnvironment } from './environment.ts';
 
 const args = process.argv.slice(2);

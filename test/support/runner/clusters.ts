@@ -1,7 +1,7 @@
 /** Removes the local clusters that an interrupted run has left. Test hosts remove themselves when their test's process exits. */
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { clusterPaths } from '../../../src/targets/local/description.ts';
+import { clusterPaths } from '../../../src/modes/local/description.ts';
 import { tryCommand } from '../../../src/util/process.ts';
 
 const main = join(import.meta.dirname, '../../../src/cli/main.ts');

@@ -16,7 +16,7 @@ const folderTags: Readonly<Record<string, string>> = {
   'test/unit': 'unit ci portable',
   // The decision logic and the formats. Most of the other unit tests start programs or wait for real timers.
   'test/unit/(actors|adapters/store|api|daemon|domain|gateway|machines|protocols(?!/cni))': 'basic',
-  'test/unit/(docs|launcher|provision|targets/local|targets/servers)': 'linux',
+  'test/unit/(docs|launcher|host|storage|modes/local|modes/servers)': 'linux',
   'image/python/tests': 'python basic',
   // These tests start kernels or servers.
   'image/python/tests/(checkpoint|server|upstream)': 'ci',

@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { defaultSocketPath } from '../../../src/api/socket-path.ts';
-import { selectCluster } from '../../../src/targets/selection.ts';
+import { selectCluster } from '../../../src/modes/selection.ts';
 import { selectedOutput } from '../../../src/cli/named-output.ts';
 import { createOutput } from '../../../src/util/output.ts';
 

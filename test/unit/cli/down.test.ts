@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
-import { tearDownFramework, type RunningDaemon } from '../../../src/targets/operations/tear-down.ts';
+import { tearDownFramework, type RunningDaemon } from '../../../src/operations/tear-down.ts';
 import { isSubscribed } from '../../../src/domain/monitoring/status.ts';
 import { releasedPath } from '../../../src/domain/monitoring/released-names.ts';
 import { clusterMachine } from '../../../src/machines/cluster/cluster.machine.ts';

@@ -2,13 +2,13 @@
 /** The arguments of `cp`, the text of `ssh-config`, and the settings `base-url` and `debian-packages`. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { externalRequest } from '../../../src/targets/operations/change-request.ts';
-import { planCopy } from '../../../src/targets/ssh/copy-plan.ts';
+import { externalRequest } from '../../../src/operations/change-request.ts';
+import { planCopy } from '../../../src/operations/ssh/copy-plan.ts';
 import { sourcesOf } from '../../../src/config/sources.ts';
-import { sshConfigText } from '../../../src/targets/ssh/config-text.ts';
+import { sshConfigText } from '../../../src/operations/ssh/config-text.ts';
 import { UsageError } from '../../../src/domain/errors.ts';
 import { readSettings, type Settings } from '../../../src/domain/settings.ts';
-import { nodeImage, packagesOf } from '../../../src/provision/image/image.ts';
+import { nodeImage, packagesOf } from '../../../src/host/image/image.ts';
 
 const kindOf = (path: string): 'file' | 'folder' | null => (path === '.' ? 'folder' : path === 'absent' ? null : 'file');
 const plan = (...args: readonly string[]): unknown =>

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { printHistory } from '../../../src/cli/commands/history.ts';
 import type { Failover } from '../../../src/domain/monitoring/failovers.ts';
 import { daemonStopped, detailsOf, type Incident } from '../../../src/domain/monitoring/incidents.ts';
-import type { Cluster } from '../../../src/targets/target.ts';
+import type { Cluster } from '../../../src/operations/target.ts';
 
 const failover: Failover = {
   atMs: 0,

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { lab } from '../../../src/cli/commands/lab.ts';
-import { screenText } from '../../../src/lab-runner/render.ts';
+import { screenText } from '../../../src/labs/runner/render.ts';
 import { createOutput } from '../../../src/util/output.ts';
 import { beginPlay, frameAt, toTheEnd } from '../../../src/labs/engine/player.ts';
 import { protocols } from '../../../src/labs/labs.ts';

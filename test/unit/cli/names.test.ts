@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
-import { clusterPaths } from '../../../src/targets/local/description.ts';
+import { clusterPaths } from '../../../src/modes/local/description.ts';
 
 const main = join(import.meta.dirname, '../../../src/cli/main.ts');
 

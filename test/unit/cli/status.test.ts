@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { problemsOf } from '../../../src/targets/local/access/status.ts';
+import { problemsOf } from '../../../src/modes/local/access/status.ts';
 import { statusText } from '../../../src/cli/status-text.ts';
-import type { StatusReport } from '../../../src/targets/status/report.ts';
+import type { StatusReport } from '../../../src/operations/status/report.ts';
 import type { ClusterStatus } from '../../../src/domain/monitoring/status.ts';
 
 const healthy: ClusterStatus = {

@@ -4,14 +4,14 @@ import { test } from 'node:test';
 import type { ApiClient } from '../../../src/api/client.ts';
 import { makeProgram } from '../../../src/cli/main.ts';
 import { nameHints, selectInHints } from '../../../src/domain/hint.ts';
-import { printDaemonLog } from '../../../src/targets/external/logs.ts';
-import { servicesNamed } from '../../../src/targets/local/access/logs.ts';
-import type { Secrets } from '../../../src/targets/servers/deployment.ts';
-import { parts } from '../../../src/targets/servers/parts.ts';
-import { hostPaths } from '../../../src/targets/servers/paths.ts';
+import { printDaemonLog } from '../../../src/modes/external/logs.ts';
+import { servicesNamed } from '../../../src/modes/local/access/logs.ts';
+import type { Secrets } from '../../../src/modes/servers/deployment.ts';
+import { parts } from '../../../src/modes/servers/parts.ts';
+import { hostPaths } from '../../../src/modes/servers/paths.ts';
 import { createOutput } from '../../../src/util/output.ts';
 import { sharedFolders, suggestionsIn } from '../../support/suggestions.ts';
-import { deploymentOf, hostOf } from '../targets/servers/engine-fixtures.ts';
+import { deploymentOf, hostOf } from '../modes/servers/engine-fixtures.ts';
 
 const { commands } = makeProgram(() => undefined);
 
@@ -37,7 +37,7 @@ test('every suggested log exists on servers', async () => {
   let secrets: Secrets = {};
   for (const part of parts) secrets = { ...(await part.createSecrets?.(placement.deployment, secrets)), ...secrets };
   const units = parts.flatMap((part) => part.resources({ ...placement, secrets }).units ?? []).map(({ name }) => name);
-  const missing = logsIn(`${sharedFolders},domain,targets/servers`).filter((part) => !units.includes(`regent-lab-${part}.service`));
+  const missing = logsIn(`${sharedFolders},domain,modes/servers`).filter((part) => !units.includes(`regent-lab-${part}.service`));
   assert.deepEqual(missing, []);
 });
 

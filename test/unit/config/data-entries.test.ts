@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { Command } from 'commander';
 import { withSettings } from '../../../src/cli/program/options.ts';
 import { gatherSettings } from '../../../src/config/sources.ts';
-import { externalRequest } from '../../../src/targets/operations/change-request.ts';
+import { externalRequest } from '../../../src/operations/change-request.ts';
 
 test('--data can be repeated, and its paths become absolute', () => {
   const args = ['/srv/my data/', 'results:RW', '~/a:ro, /srv/my data'].flatMap((value) => ['--data', value]);

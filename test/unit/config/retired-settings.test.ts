@@ -11,12 +11,12 @@ import { makeProgram } from '../../../src/cli/main.ts';
 import { gatherSettings, sourcesOf } from '../../../src/config/sources.ts';
 import { readSettings, settingSpecs } from '../../../src/domain/settings.ts';
 import { retiredSettings, type RetiredSetting } from '../../../src/domain/settings/retired.ts';
-import { isGeneratedConfig } from '../../../src/targets/daemon-mode.ts';
-import { configPath } from '../../../src/targets/local/access/cluster-files.ts';
-import { droppedBy, mergeSettings } from '../../../src/targets/local/settings/merge-settings.ts';
-import { readDaemonConfig, readSavedSettings, writeSavedSettings } from '../../../src/targets/local/settings/saved-settings.ts';
-import { adoptNewDefaults, outdatedConfigFile } from '../../../src/targets/local/upgrade/new-defaults.ts';
-import { parseRecord } from '../../../src/targets/servers/record.ts';
+import { isGeneratedConfig } from '../../../src/modes/daemon-mode.ts';
+import { configPath } from '../../../src/modes/local/access/cluster-files.ts';
+import { droppedBy, mergeSettings } from '../../../src/modes/local/settings/merge-settings.ts';
+import { readDaemonConfig, readSavedSettings, writeSavedSettings } from '../../../src/modes/local/settings/saved-settings.ts';
+import { adoptNewDefaults, outdatedConfigFile } from '../../../src/modes/local/upgrade/new-defaults.ts';
+import { parseRecord } from '../../../src/modes/servers/record.ts';
 
 // The list has only values so far.
 (retiredSettings as RetiredSetting[]).push({ flag: 'former-mode', release: '0.9.0', reason: 'It has no effect.' });

@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, describe, test } from 'node:test';
-import { mergeSettings, type ExistingSettings, type MergedSettings } from '../../../src/targets/local/settings/merge-settings.ts';
+import { mergeSettings, type ExistingSettings, type MergedSettings } from '../../../src/modes/local/settings/merge-settings.ts';
 import { gatherSettings, sourcesOf } from '../../../src/config/sources.ts';
 import { readSettings } from '../../../src/domain/settings.ts';
 

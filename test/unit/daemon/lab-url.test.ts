@@ -3,8 +3,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { labUrl, labUrlOfConfig } from '../../../src/daemon/lab-url.ts';
 import { readSettings } from '../../../src/domain/settings.ts';
-import { jupyterUrl } from '../../../src/targets/servers/access/jupyter-url.ts';
-import { deploymentOf } from '../targets/servers/engine-fixtures.ts';
+import { jupyterUrl } from '../../../src/modes/servers/access/jupyter-url.ts';
+import { deploymentOf } from '../modes/servers/engine-fixtures.ts';
 
 const direct = { listen: '127.0.0.1:8888', 'base-url': '/jupyter/' };
 const urlOf = (values: Record<string, string>): string => labUrl(readSettings([{ place: String, values }]));

@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { baseLocks } from '../../../src/provision/image/image.ts';
+import { baseLocks } from '../../../src/host/image/image.ts';
 import { tools } from '../../jupyter/compat/tools/index.ts';
 
 const root = join(import.meta.dirname, '../../..');

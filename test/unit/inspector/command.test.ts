@@ -11,8 +11,8 @@ import { createWebSocketInspector } from '@statelyai/inspect';
 import { createActor, createMachine } from 'xstate';
 import { attachInspector } from '#inspector/attach.ts';
 import { createRecorder } from '#inspector/recording.ts';
-import { startDemo } from '../../../src/demo/start.ts';
-import { startLab } from '../../../src/lab-runner/live-lab.ts';
+import { startDemo } from '../../../src/sim/demo/start.ts';
+import { startLab } from '../../../src/labs/runner/live-lab.ts';
 import { protocols } from '../../../src/labs/labs.ts';
 import { manualClock, isFrame, openViewer, realClock } from './parts.ts';
 

@@ -5,7 +5,7 @@
 import { hash } from 'node:crypto';
 import { mkdirSync, readdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { clusterPrograms, glusterPrograms } from '../../../src/provision/needs/cluster-host.ts';
+import { clusterPrograms, glusterPrograms } from '../../../src/host/needs/cluster-host.ts';
 import { installationRoot } from '../../../src/util/installation.ts';
 import { FakeCheckout, type Ended, type RunOptions } from './fake-checkout.ts';
 
@@ -28,7 +28,7 @@ export class CommandCheckout extends FakeCheckout {
     for (const name of readdirSync(join(installationRoot, 'node_modules')).filter((entry) => !/^(\..*|node|vite)$/.test(entry)))
       symlinkSync(join(installationRoot, 'node_modules', name), join(checkout.root, 'node_modules', name));
     checkout.write('checkout/node_modules/vite/bin/vite.js', "require('node:child_process').execFileSync('build-page');");
-    checkout.write('checkout/src/provision/image/build.ts', builder);
+    checkout.write('checkout/src/host/image/build.ts', builder);
     checkout.write('checkout/image/report-scripts.txt', `# A comment\n@a/b@1.0.0 dist/b.js ${hash('sha256', 'script')}\n`);
     return checkout;
   }

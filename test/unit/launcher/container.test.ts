@@ -8,7 +8,7 @@ import { after, test } from 'node:test';
 import { parse } from 'yaml';
 import { gatherSettings } from '../../../src/config/sources.ts';
 import { labUrl } from '../../../src/daemon/lab-url.ts';
-import { clusterPrograms } from '../../../src/provision/needs/cluster-host.ts';
+import { clusterPrograms } from '../../../src/host/needs/cluster-host.ts';
 import { installationRoot } from '../../../src/util/installation.ts';
 
 /** Contents by path; `null` omits a file. */

@@ -8,18 +8,18 @@ const root = join(import.meta.dirname, '../../..');
 const documented = [
   'src/gateway/main.ts',
   'src/adapters/mesos/index.ts',
-  'src/embedded/mesos/master.ts',
-  'src/embedded/mesos/agent.ts',
-  'src/provision/image/build.ts',
+  'src/stand-ins/mesos/master.ts',
+  'src/stand-ins/mesos/agent.ts',
+  'src/host/image/build.ts',
 ];
 const stored = [
-  'src/targets/local/upkeep.ts',
-  'src/targets/servers/parts/floating-address/watch-main.ts',
+  'src/modes/local/upkeep.ts',
+  'src/modes/servers/parts/floating-address/watch-main.ts',
   'src/cli/main.ts',
-  'src/embedded/calico/bin/calico',
+  'src/stand-ins/calico/bin/calico',
 ];
 const shims = [
-  'src/provision/keep-bricks.sh',
+  'src/host/keep-bricks.sh',
   'src/cli/host-service/main.ts',
   'src/deploy/parts/renew-main.ts',
   'src/deploy/parts/engines/containers-cgroup.sh',

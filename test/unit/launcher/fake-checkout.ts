@@ -6,7 +6,7 @@ import { spawn } from 'node:child_process';
 import { chmodSync, cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { delimiter, dirname, join } from 'node:path';
-import { missingPrivilege } from '../../../src/provision/needs/privileges.ts';
+import { missingPrivilege } from '../../../src/host/needs/privileges.ts';
 import { installationRoot } from '../../../src/util/installation.ts';
 
 /** Options for a test that must get past the check of privileges. */
@@ -90,7 +90,7 @@ export class FakeCheckout implements Disposable {
     this.program('python3', `mkdir -p "$4/bin"; cp ${this.folder}/python "$4/bin/python3"`);
     writeFileSync(join(this.folder, 'python'), '#!/bin/bash\n[[ $2 != */install.py ]] || exec conda "$3/node/bin"\n', { mode: 0o755 });
     for (const file of ['install.py', 'linux-64.txt']) writeFileSync(join(this.root, 'tools/node', file), file);
-    this.copy('regent', 'src/provision/needs');
+    this.copy('regent', 'src/host/needs');
     writeFileSync(join(this.root, 'package-lock.json'), '{"lockfileVersion":3}');
     writeFileSync(join(this.root, 'src/cli/main.ts'), '');
     this.program('npm', 'true');

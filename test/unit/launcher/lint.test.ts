@@ -13,16 +13,16 @@ const violations: [file: string, source: string, rule: string][] = [
   ['src/domain/deep/imports-adapter.ts', "import '../../adapters/etcd/x.ts';", 'no-restricted-imports'],
   ['src/protocols/imports-domain.ts', "import '../domain/x.ts';", 'no-restricted-imports'],
   ['src/ports/imports-adapter.ts', "import '../adapters/x.ts';", 'no-restricted-imports'],
-  ['src/machines/imports-actor.ts', "import '../actors/x.ts';", 'no-restricted-imports'],
-  ['src/machines/imports-port-value.ts', "import { x } from '../ports/x.ts'; x();", 'no-restricted-imports'],
+  ['src/machines/a/imports-actor.ts', "import '../../actors/x.ts';", 'no-restricted-imports'],
+  ['src/machines/a/imports-port-value.ts', "import { x } from '../../ports/x.ts'; x();", 'no-restricted-imports'],
   ['src/actors/imports-machine.ts', "import '../machines/x.ts';", 'no-restricted-imports'],
-  ['src/adapters/imports-target.ts', "import '../targets/local/x.ts';", 'no-restricted-imports'],
+  ['src/adapters/imports-mode.ts', "import '../modes/local/x.ts';", 'no-restricted-imports'],
   ['src/adapters/imports-daemon.ts', "import '../daemon/daemon.ts';", 'no-restricted-imports'],
   ['src/sim/imports-adapter.ts', "import '../adapters/x.ts';", 'no-restricted-imports'],
-  ['src/demo/imports-cli.ts', "import '../cli/x.ts';", 'no-restricted-imports'],
-  ['src/lab-runner/imports-target.ts', "import '../targets/x.ts';", 'no-restricted-imports'],
+  ['src/sim/demo/imports-cli.ts', "import '../../cli/x.ts';", 'no-restricted-imports'],
+  ['src/labs/runner/imports-mode.ts', "import '../../modes/x.ts';", 'no-restricted-imports'],
   ['src/cli/imports-sim.ts', "import '../sim/x.ts';", 'no-restricted-imports'],
-  ['src/embedded/mesos/imports-domain.ts', "import '../../domain/x.ts';", 'no-restricted-imports'],
+  ['src/stand-ins/mesos/imports-domain.ts', "import '../../domain/x.ts';", 'no-restricted-imports'],
   ['src/gateway/imports-port.ts', "import '../ports/x.ts';", 'no-restricted-imports'],
   ['src/inspector/imports-machine.ts', "import '../machines/x.ts';", 'no-restricted-imports'],
   ['packages/inspector/src/imports-regent.ts', "import '../../../src/domain/x.ts';", 'no-restricted-imports'],
@@ -30,21 +30,24 @@ const violations: [file: string, source: string, rule: string][] = [
   ['src/inspector/reads-clock.ts', 'export const now = Date.now();', 'no-restricted-globals'],
   ['src/domain/imports-inspector.ts', "import '#inspector/x.ts';", 'no-restricted-imports'],
   ['packages/inspector/src/web/nameless.tsx', 'export const x = <img src="a.png" />;', 'alt-text'],
-  ['src/targets/local/imports-embedded.ts', "import '../../embedded/x.ts';", 'no-restricted-imports'],
-  ['src/targets/servers/imports-local.ts', "import '../local/x.ts';", 'no-restricted-imports'],
-  ['src/targets/local/imports-cli.ts', "import '../../cli/x.ts';", 'no-restricted-imports'],
-  ['src/targets/operations/imports-mode.ts', "import '../local/x.ts';", 'no-restricted-imports'],
-  ['src/targets/imports-mode.ts', "import './local/x.ts';", 'no-restricted-imports'],
-  ['src/cli/commands/status.ts', "import '../../targets/local/x.ts';", 'no-restricted-imports'],
-  ['src/cli/commands/deploy.ts', "import '../../targets/local/x.ts';", 'no-restricted-imports'],
-  ['src/cli/commands/tests-mode.ts', "export { selectCluster } from '../../targets/selection.ts';", 'no-restricted-imports'],
+  ['src/modes/local/imports-stand-in.ts', "import '../../stand-ins/x.ts';", 'no-restricted-imports'],
+  ['src/modes/servers/imports-local.ts', "import '../local/x.ts';", 'no-restricted-imports'],
+  ['src/modes/local/imports-cli.ts', "import '../../cli/x.ts';", 'no-restricted-imports'],
+  ['src/operations/imports-mode.ts', "import '../modes/local/x.ts';", 'no-restricted-imports'],
+  ['src/storage/imports-mode.ts', "import '../modes/local/x.ts';", 'no-restricted-imports'],
+  ['src/sim/imports-demo.ts', "import './demo/x.ts';", 'no-restricted-imports'],
+  ['src/labs/raft/imports-runner.ts', "import '../runner/x.ts';", 'no-restricted-imports'],
+  ['src/modes/imports-mode.ts', "import './local/x.ts';", 'no-restricted-imports'],
+  ['src/cli/commands/status.ts', "import '../../modes/local/x.ts';", 'no-restricted-imports'],
+  ['src/cli/commands/deploy.ts', "import '../../modes/local/x.ts';", 'no-restricted-imports'],
+  ['src/cli/commands/tests-mode.ts', "export { selectCluster } from '../../modes/selection.ts';", 'no-restricted-imports'],
   ['src/cli/commands/imports-adapter.ts', "import '../../adapters/x.ts';", 'no-restricted-imports'],
-  ['src/cli/commands/imports-lazily.ts', "export const x = await import('../../targets/local/x.ts');", 'no-restricted-imports'],
+  ['src/cli/commands/imports-lazily.ts', "export const x = await import('../../modes/local/x.ts');", 'no-restricted-imports'],
   ['src/gateway/imports-adapter.ts', "import '../adapters/store/x.ts';", 'no-restricted-imports'],
   ['src/domain/imports-util.ts', "import '../util/files.ts';", 'no-restricted-imports'],
   ['src/util/imports-adapter.ts', "import '../adapters/x.ts';", 'no-restricted-imports'],
-  ...['daemon', 'gateway', 'api', 'verify'].flatMap((folder) =>
-    ['targets', 'sim', 'labs'].map((module): [string, string, string] => [
+  ...['daemon', 'gateway', 'api'].flatMap((folder) =>
+    ['modes', 'operations', 'sim', 'labs'].map((module): [string, string, string] => [
       `src/${folder}/imports-${module}.ts`,
       `import '../${module}/x.ts';`,
       'no-restricted-imports',
@@ -83,13 +86,13 @@ const violations: [file: string, source: string, rule: string][] = [
 
 /** Samples that the same rules must accept. */
 const permitted: [file: string, source: string][] = [
-  ['src/machines/knows-port-type.ts', "import type { X } from '../ports/x.ts';\nexport type Y = X;"],
-  ['src/cli/commands/up.ts', "import '../../targets/local/x.ts';"],
-  ['src/targets/find-target.ts', "import './local/x.ts';"],
+  ['src/machines/a/knows-port-type.ts', "import type { X } from '../../ports/x.ts';\nexport type Y = X;"],
+  ['src/cli/commands/up.ts', "import '../../modes/local/x.ts';"],
+  ['src/modes/find-target.ts', "import './local/x.ts';"],
   ['src/gateway/imports-client.ts', "import '../adapters/clients/docker/x.ts';"],
   ['src/daemon/features/reads-mesos.ts', "import '../../adapters/mesos/operator.ts';"],
   ['src/domain/imports-ipv4.ts', "import '../util/ipv4.ts';"],
-  ['src/cli/composes.ts', "import '../targets/x.ts';\nimport '../daemon/daemon.ts';\nsetTimeout(() => {}, 1);"],
+  ['src/cli/composes.ts', "import '../modes/x.ts';\nimport '../daemon/daemon.ts';\nsetTimeout(() => {}, 1);"],
   ['src/adapters/waits.ts', "import '../ports/x.ts';\nsetTimeout(() => {}, Math.random() * Date.now());"],
   ['src/domain/beside.ts', "import './x.ts';\nimport '../domain/y.ts';"],
   ['packages/inspector/src/web/reads-clock.ts', 'export const now = Date.now();'],
@@ -109,7 +112,7 @@ before(async () => {
     writeFileSync(join(folder, file), `${source}\n`);
   };
   for (const [file, source] of [...violations, ...permitted]) addFile(file, source);
-  for (const module of ['ports', 'machines', 'actors', 'adapters', 'targets/local', 'domain', 'cli'])
+  for (const module of ['ports', 'machines', 'actors', 'adapters', 'modes/local', 'domain', 'cli'])
     addFile(`src/${module}/x.ts`, 'export type X = number;\nexport function x(): void {}');
   addFile('src/domain/y.ts', 'export {};');
 

@@ -3,8 +3,8 @@ import assert from 'node:assert/strict';
 import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
-import { clusterPaths } from '../../../src/targets/local/description.ts';
-import { emptySavedSettings, writeSavedSettings } from '../../../src/targets/local/settings/saved-settings.ts';
+import { clusterPaths } from '../../../src/modes/local/description.ts';
+import { emptySavedSettings, writeSavedSettings } from '../../../src/modes/local/settings/saved-settings.ts';
 import { clusterName, CommandCheckout } from './command-checkout.ts';
 import { needsPrivileges } from './fake-checkout.ts';
 

@@ -1,4 +1,4 @@
-"""Under the Mesos containerizer, the script `limit` sets the memory limit. test/unit/provision/image/limit.test.ts has its other cases."""
+"""Under the Mesos containerizer, the script `limit` sets the memory limit. test/unit/host/image/limit.test.ts has its other cases."""
 
 import subprocess
 

@@ -1,3 +1,3 @@
 #!/bin/sh
 # Stored units execute this path.
-exec /bin/sh "${0%/*}/../../../targets/servers/parts/engines/containers-cgroup.sh" "$@"
+exec /bin/sh "${0%/*}/../../../modes/servers/parts/engines/containers-cgroup.sh" "$@"

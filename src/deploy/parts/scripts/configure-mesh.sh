@@ -1,3 +1,3 @@
 #!/bin/bash
 # Stored units execute this path.
-exec /bin/bash "${0%/*}/../../../targets/servers/parts/scripts/configure-mesh.sh" "$@"
+exec /bin/bash "${0%/*}/../../../modes/servers/parts/scripts/configure-mesh.sh" "$@"

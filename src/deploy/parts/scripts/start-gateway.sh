@@ -1,3 +1,3 @@
 #!/bin/bash
 # Stored units execute this path.
-exec /bin/bash "${0%/*}/../../../targets/servers/parts/scripts/start-gateway.sh" "$@"
+exec /bin/bash "${0%/*}/../../../modes/servers/parts/scripts/start-gateway.sh" "$@"

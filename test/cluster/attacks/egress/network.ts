@@ -10,19 +10,19 @@ import { join, resolve } from 'node:path';
 import { createInterface } from 'node:readline';
 import { policyKey, receiptKey } from '../../../../src/adapters/egress/channel.ts';
 import type { Site } from '../../../../src/adapters/egress/router/site.ts';
-import { cniConfig, felixProgram, type CalicoNode } from '../../../../src/provision/calico.ts';
-import type { LocalAgent } from '../../../../src/targets/local/description.ts';
-import { agentRules, packetRules } from '../../../../src/targets/local/network/packet-rules.ts';
-import { egressSite } from '../../../../src/targets/servers/parts/egress.ts';
-import { firewall } from '../../../../src/targets/servers/parts/firewall.ts';
-import { gatewayAccount } from '../../../../src/targets/servers/parts/gateway-account.ts';
-import { hostPaths } from '../../../../src/targets/servers/paths.ts';
+import { cniConfig, felixProgram, type CalicoNode } from '../../../../src/host/calico.ts';
+import type { LocalAgent } from '../../../../src/modes/local/description.ts';
+import { agentRules, packetRules } from '../../../../src/modes/local/network/packet-rules.ts';
+import { egressSite } from '../../../../src/modes/servers/parts/egress.ts';
+import { firewall } from '../../../../src/modes/servers/parts/firewall.ts';
+import { gatewayAccount } from '../../../../src/modes/servers/parts/gateway-account.ts';
+import { hostPaths } from '../../../../src/modes/servers/paths.ts';
 import { succeeds } from '../../../../src/util/attempt.ts';
 import { installationRoot } from '../../../../src/util/installation.ts';
 import { isAlive, Namespace, type PipedProcess } from '../../../servers/hosts/site/namespace.ts';
 import { until } from '../../../support/deadline.ts';
-import { deploymentOf, hostOf } from '../../../unit/targets/servers/engine-fixtures.ts';
-import { provideCalicoFolder } from '../../../../src/provision/engines/calico-folder.ts';
+import { deploymentOf, hostOf } from '../../../unit/modes/servers/engine-fixtures.ts';
+import { provideCalicoFolder } from '../../../../src/host/engines/calico-folder.ts';
 import { embeddedBin, etcdProgram } from '../../rig/felix/agents.ts';
 
 export type Layout = 'a local cluster' | 'a server';
@@ -81,7 +81,7 @@ export class EgressNetwork implements AsyncDisposable {
     this.#router = this.#spawn(
       this.host,
       process.execPath,
-      source('targets/servers/parts/egress-main.ts'),
+      source('modes/servers/parts/egress-main.ts'),
       join(this.#folder, 'router.json'),
     );
     this.#router.stdout.pipe(process.stderr, { end: false });

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { stringify } from 'yaml';
 import type { ClusterStatus } from '../../../../src/domain/monitoring/status.ts';
-import { cacheDirectory } from '../../../../src/provision/cache.ts';
+import { cacheDirectory } from '../../../../src/host/cache.ts';
 import { installationRoot } from '../../../../src/util/installation.ts';
 import type { CommandResult } from '../../../../src/util/process.ts';
 import { JupyterClient } from '../../../servers/hosts/site/jupyter-client.ts';

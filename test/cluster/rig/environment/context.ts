@@ -1,9 +1,9 @@
 /** What the environment tests need of a running, healthy cluster whose `base-url` is `baseUrl`. */
 import assert from 'node:assert/strict';
 import { shellQuote } from '../../../../src/util/shell.ts';
-import { observeRoles } from '../../../../src/verify/chaos/faults.ts';
-import { execIn } from '../../../../src/verify/cluster-view.ts';
-import type { ChaosCluster } from '../../../../src/verify/chaos/cluster.ts';
+import { observeRoles } from '../../../../src/operations/verify/chaos/faults.ts';
+import { execIn } from '../../../../src/operations/verify/cluster-view.ts';
+import type { ChaosCluster } from '../../../../src/operations/verify/chaos/cluster.ts';
 import { until } from '../../../support/deadline.ts';
 
 export const baseUrl = '/team/nb/';

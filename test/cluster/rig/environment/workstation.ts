@@ -8,14 +8,14 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { tryCommand } from '../../../../src/util/process.ts';
-import { faults, observeRoles } from '../../../../src/verify/chaos/faults.ts';
-import { runCell } from '../../../../src/verify/jupyter-probe.ts';
-import { socketPath } from '../../../../src/targets/local/access/cluster-files.ts';
+import { faults, observeRoles } from '../../../../src/operations/verify/chaos/faults.ts';
+import { runCell } from '../../../../src/operations/verify/jupyter-probe.ts';
+import { socketPath } from '../../../../src/modes/local/access/cluster-files.ts';
 import { until } from '../../../support/deadline.ts';
 import { baseUrl, login, outputOf, type GetWorld } from './context.ts';
 import { freePort } from '../../../support/free-ports.ts';
 import { main, regent, tryRegent } from '../test-cluster.ts';
-import { readStatus } from '../../../../src/targets/local/access/api.ts';
+import { readStatus } from '../../../../src/modes/local/access/api.ts';
 
 const run = (program: string, ...args: readonly string[]): Promise<string> => outputOf(tryCommand(program, args, { timeoutMs: 120_000 }));
 

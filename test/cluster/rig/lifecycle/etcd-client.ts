@@ -1,8 +1,8 @@
 /** The test cluster's etcd, accessed from inside its containers. */
 import assert from 'node:assert/strict';
 import type { ContainerStatus } from '../../../../src/domain/monitoring/status.ts';
-import { openChaosCluster } from '../../../../src/targets/local/chaos/cluster.ts';
-import { readDescription } from '../../../../src/targets/local/description.ts';
+import { openChaosCluster } from '../../../../src/modes/local/chaos/cluster.ts';
+import { readDescription } from '../../../../src/modes/local/description.ts';
 import { tryCommand, type CommandResult } from '../../../../src/util/process.ts';
 import { until } from '../../../support/deadline.ts';
 import { healthy, name } from '../test-cluster.ts';

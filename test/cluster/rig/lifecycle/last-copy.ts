@@ -1,6 +1,6 @@
 /** The last etcd member's process dies or is restarted while Regent waits for an operator. */
 import assert from 'node:assert/strict';
-import { readStatusOf } from '../../../../src/targets/local/access/api.ts';
+import { readStatusOf } from '../../../../src/modes/local/access/api.ts';
 import type { ContainerStatus } from '../../../../src/domain/monitoring/status.ts';
 import { name, regent, tryRegent } from '../test-cluster.ts';
 import { asRoot, asUser, docker, eventually, exec, idOf, members, read, succeeds } from './etcd-client.ts';

@@ -1,11 +1,11 @@
 /** The test cluster's files and kernels, accessed as its notebook user. */
 import assert from 'node:assert/strict';
-import { observeRoles } from '../../../../src/verify/chaos/faults.ts';
-import { checkConditions } from '../../../../src/verify/conditions.ts';
-import { runCell } from '../../../../src/verify/jupyter-probe.ts';
-import { allPass, passesQuickCheck } from '../../../../src/verify/chaos/quick-check.ts';
-import { execIn, type ObservedContainer } from '../../../../src/verify/cluster-view.ts';
-import type { ChaosCluster } from '../../../../src/verify/chaos/cluster.ts';
+import { observeRoles } from '../../../../src/operations/verify/chaos/faults.ts';
+import { checkConditions } from '../../../../src/operations/verify/conditions.ts';
+import { runCell } from '../../../../src/operations/verify/jupyter-probe.ts';
+import { allPass, passesQuickCheck } from '../../../../src/operations/verify/chaos/quick-check.ts';
+import { execIn, type ObservedContainer } from '../../../../src/operations/verify/cluster-view.ts';
+import type { ChaosCluster } from '../../../../src/operations/verify/chaos/cluster.ts';
 import { longCellTimeout, until } from '../../../support/deadline.ts';
 
 /** Waits until the cluster and its storage are healthy, and returns the containers, the leader first. */

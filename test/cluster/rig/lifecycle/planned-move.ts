@@ -1,7 +1,7 @@
 /** Saves during a planned move of Jupyter. */
 import assert from 'node:assert/strict';
-import { faults, observeRoles } from '../../../../src/verify/chaos/faults.ts';
-import type { ChaosCluster } from '../../../../src/verify/chaos/cluster.ts';
+import { faults, observeRoles } from '../../../../src/operations/verify/chaos/faults.ts';
+import type { ChaosCluster } from '../../../../src/operations/verify/chaos/cluster.ts';
 import { Deadline, until } from '../../../support/deadline.ts';
 
 /**

@@ -1,7 +1,7 @@
 /** Recovery from a lost quorum, which depends on whether users have written to etcd. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { readStatusOf } from '../../../../src/targets/local/access/api.ts';
+import { readStatusOf } from '../../../../src/modes/local/access/api.ts';
 import { slow } from '../../../support/tags.ts';
 import { name, regent, tryRegent } from '../test-cluster.ts';
 import { asRoot, asUser, docker, eventually, idOf, inWorld, members, put, read, succeeds, writeDirectly } from './etcd-client.ts';

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { steadyLoad } from '../../../../bench/steady-load.ts';
 import { GatewayClient } from '../../../../src/adapters/gateway-client.ts';
-import { runCell } from '../../../../src/verify/jupyter-probe.ts';
+import { runCell } from '../../../../src/operations/verify/jupyter-probe.ts';
 import { Client, pathOf } from '../../../jupyter/features/users/client.ts';
 import { clientId, clientSecret, startMockProvider, type MockProvider } from '../../../jupyter/features/users/providers.ts';
 import { until } from '../../../support/deadline.ts';

@@ -6,13 +6,13 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { steadyLoad } from '../../../../bench/steady-load.ts';
 import { command } from '../../../../src/util/process.ts';
-import { runCell } from '../../../../src/verify/jupyter-probe.ts';
+import { runCell } from '../../../../src/operations/verify/jupyter-probe.ts';
 import { GatewayClient } from '../../../../src/adapters/gateway-client.ts';
 import { ApiClient } from '../../../../src/api/client.ts';
-import { readClusterFiles, socketPath } from '../../../../src/targets/local/access/cluster-files.ts';
+import { readClusterFiles, socketPath } from '../../../../src/modes/local/access/cluster-files.ts';
 import type { ChangePlan } from '../../../../src/domain/changes/changes.ts';
-import { clusterPaths } from '../../../../src/targets/local/description.ts';
-import { readSavedSettings } from '../../../../src/targets/local/settings/saved-settings.ts';
+import { clusterPaths } from '../../../../src/modes/local/description.ts';
+import { readSavedSettings } from '../../../../src/modes/local/settings/saved-settings.ts';
 import { until } from '../../../support/deadline.ts';
 import { healthy, listen, main, name, regent, scratch, tryRegent } from '../test-cluster.ts';
 

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { after, before, test } from 'node:test';
 import { BackupRepository } from '../../../../src/adapters/backup/repository.ts';
-import { relocateSettings } from '../../../../src/targets/backup/restore-job.ts';
+import { relocateSettings } from '../../../../src/operations/backup/restore-job.ts';
 import type { Output } from '../../../../src/util/output.ts';
 import { command } from '../../../../src/util/process.ts';
 import { openBrowser } from '../../../browser/visitor.ts';

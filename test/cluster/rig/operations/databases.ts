@@ -1,7 +1,7 @@
 /** Notebooks read real database servers, with clients that know nothing of a proxy. */
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
-import { planStart } from '../../../../src/targets/local/lifecycle/start-plan.ts';
+import { planStart } from '../../../../src/modes/local/lifecycle/start-plan.ts';
 import type { Output } from '../../../../src/util/output.ts';
 import { command } from '../../../../src/util/process.ts';
 import { singleQuote } from '../../../../src/util/shell.ts';

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { infraOutage } from '../../../../bench/infra-outage.ts';
 import { GatewayClient } from '../../../../src/adapters/gateway-client.ts';
-import { readClusterFiles } from '../../../../src/targets/local/access/cluster-files.ts';
+import { readClusterFiles } from '../../../../src/modes/local/access/cluster-files.ts';
 import { healthy, listen, name, regent } from '../test-cluster.ts';
 
 export function failsafeTests(): void {

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { ApiClient } from '../../../../src/api/client.ts';
 import { jobRoutes } from '../../../../src/api/routes/jobs.ts';
 import type { JobRun } from '../../../../src/domain/jobs/job.ts';
-import { readClusterFiles, socketPath } from '../../../../src/targets/local/access/cluster-files.ts';
+import { readClusterFiles, socketPath } from '../../../../src/modes/local/access/cluster-files.ts';
 import { command, tryCommand, type CommandResult } from '../../../../src/util/process.ts';
 import { until } from '../../../support/deadline.ts';
 import { tickDuring, writeNotebook } from '../../../support/job-notebooks.ts';

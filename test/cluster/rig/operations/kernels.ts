@@ -1,12 +1,12 @@
 /** Kernels in the status, and across a planned removal of their container. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { runCell } from '../../../../src/verify/jupyter-probe.ts';
+import { runCell } from '../../../../src/operations/verify/jupyter-probe.ts';
 import { GatewayClient } from '../../../../src/adapters/gateway-client.ts';
 import { ApiClient } from '../../../../src/api/client.ts';
-import { readClusterFiles, socketPath } from '../../../../src/targets/local/access/cluster-files.ts';
-import { clusterPaths } from '../../../../src/targets/local/description.ts';
-import { readSavedSettings } from '../../../../src/targets/local/settings/saved-settings.ts';
+import { readClusterFiles, socketPath } from '../../../../src/modes/local/access/cluster-files.ts';
+import { clusterPaths } from '../../../../src/modes/local/description.ts';
+import { readSavedSettings } from '../../../../src/modes/local/settings/saved-settings.ts';
 import { until } from '../../../support/deadline.ts';
 import { slow } from '../../../support/tags.ts';
 import { healthy, listen, name, regent, tryRegent } from '../test-cluster.ts';

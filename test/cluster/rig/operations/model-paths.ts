@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import { before, test } from 'node:test';
 import type { AnyStateMachine } from 'xstate';
 import { GatewayClient } from '../../../../src/adapters/gateway-client.ts';
-import { readClusterFiles } from '../../../../src/targets/local/access/cluster-files.ts';
+import { readClusterFiles } from '../../../../src/modes/local/access/cluster-files.ts';
 import { closing, opening, type JupyterRoute } from '../../../../src/domain/jupyter/jupyter-route.ts';
 import type { FeedEvent, KeyFrame, TakenTransition } from '#inspector/feed-format.ts';
 import { containerMachine } from '../../../../src/machines/containers/container.machine.ts';

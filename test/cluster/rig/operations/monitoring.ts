@@ -6,22 +6,22 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { WebSocket } from 'ws';
-import { runCell } from '../../../../src/verify/jupyter-probe.ts';
+import { runCell } from '../../../../src/operations/verify/jupyter-probe.ts';
 import { issueCertificate, makeTlsAuthority } from '../../../../src/adapters/tls/authority.ts';
 import { ownCertificate } from '../../../../src/adapters/tls/own-certificate.ts';
 import { getMetrics } from '../../../../src/api/routes/monitoring.ts';
-import { readClusterFiles } from '../../../../src/targets/local/access/cluster-files.ts';
+import { readClusterFiles } from '../../../../src/modes/local/access/cluster-files.ts';
 import type { Readiness } from '../../../../src/domain/monitoring/readiness.ts';
-import { brickStates } from '../../../../src/targets/local/share/gluster/bricks.ts';
-import { clusterPaths, servicesFolder } from '../../../../src/targets/local/description.ts';
-import { startService, stopService } from '../../../../src/targets/local/host/services.ts';
+import { brickStates } from '../../../../src/modes/local/share/gluster/bricks.ts';
+import { clusterPaths, servicesFolder } from '../../../../src/modes/local/description.ts';
+import { startService, stopService } from '../../../../src/modes/local/host/services.ts';
 import { rules } from '../../../support/alert-rules.ts';
 import { ask, type Answer } from '../../../contract/gateway/fixtures.ts';
 import { until, within } from '../../../support/deadline.ts';
 import { freePorts } from '../../../support/free-ports.ts';
 import { healthy, listen, name, regent, tryRegent } from '../test-cluster.ts';
 import { startPrometheus, type Prometheus } from './prometheus.ts';
-import { localApi } from '../../../../src/targets/local/access/api.ts';
+import { localApi } from '../../../../src/modes/local/access/api.ts';
 
 const metricsPorts = await freePorts(3);
 /** What these tests need of `up`, besides scheduled backups. */

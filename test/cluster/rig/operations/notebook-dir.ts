@@ -16,10 +16,10 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { before, test } from 'node:test';
-import { readClusterFiles } from '../../../../src/targets/local/access/cluster-files.ts';
-import { isMountPoint } from '../../../../src/targets/local/host/mounts.ts';
-import { notebookMountOf } from '../../../../src/targets/local/notebook-dir/mount.ts';
-import { agentFolders } from '../../../../src/targets/local/agents/agent-mounts.ts';
+import { readClusterFiles } from '../../../../src/modes/local/access/cluster-files.ts';
+import { isMountPoint } from '../../../../src/modes/local/host/mounts.ts';
+import { notebookMountOf } from '../../../../src/modes/local/notebook-dir/mount.ts';
+import { agentFolders } from '../../../../src/modes/local/agents/agent-mounts.ts';
 import { command } from '../../../../src/util/process.ts';
 import { until } from '../../../support/deadline.ts';
 import { JupyterClient } from '../../../servers/hosts/site/jupyter-client.ts';

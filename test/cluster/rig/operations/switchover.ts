@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Failover } from '../../../../src/domain/monitoring/failovers.ts';
-import { readClusterFiles } from '../../../../src/targets/local/access/cluster-files.ts';
-import { startDaemons, stopDaemons } from '../../../../src/targets/local/lifecycle/stop-daemons.ts';
+import { readClusterFiles } from '../../../../src/modes/local/access/cluster-files.ts';
+import { startDaemons, stopDaemons } from '../../../../src/modes/local/lifecycle/stop-daemons.ts';
 import { healthy, name, regent } from '../test-cluster.ts';
 
 const history = async (): Promise<readonly Failover[]> =>

@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { createEtcdJsonClient } from '../../../../src/adapters/clients/etcd-json.ts';
-import { assignAddress } from '../../../../src/embedded/calico/cni/ipam.ts';
+import { assignAddress } from '../../../../src/stand-ins/calico/cni/ipam.ts';
 import { endpointName, hostLinkName, resourceKey } from '../../../../src/protocols/calico/resources.ts';
 import { site } from './cluster.ts';
 

@@ -1,7 +1,7 @@
 /** One agent has an empty, writable folder in place of the share. */
 import assert from 'node:assert/strict';
 import { readdirSync } from 'node:fs';
-import { agentFolders } from '../../../../src/targets/local/agents/agent-mounts.ts';
+import { agentFolders } from '../../../../src/modes/local/agents/agent-mounts.ts';
 import { command } from '../../../../src/util/process.ts';
 import { regent, tryRegent } from '../../../support/api/processes.ts';
 import { until } from '../../../support/deadline.ts';

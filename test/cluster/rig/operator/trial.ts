@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { createEtcdJsonClient } from '../../../../src/adapters/clients/etcd-json.ts';
 import { readMesosAccess } from '../../../../src/adapters/mesos/access.ts';
-import { mesosCredentials } from '../../../../src/targets/local/control-plane/mesos-credentials.ts';
+import { mesosCredentials } from '../../../../src/modes/local/control-plane/mesos-credentials.ts';
 import { regent } from '../../../support/api/processes.ts';
 import { assertNoTrial, doctorReport, interruptTrial, type TrialSite } from '../../../support/doctor-trial.ts';
 import { config, healthy, name, site } from './cluster.ts';

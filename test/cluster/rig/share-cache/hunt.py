@@ -13,7 +13,7 @@ from contextlib import ExitStack, suppress
 from pathlib import Path
 from typing import Any
 
-sys.path.append(str(Path(__file__).parents[4] / "src/verify/chaos"))
+sys.path.append(str(Path(__file__).parents[4] / "src/operations/verify/chaos"))
 import file_operation  # pyright: ignore[reportMissingImports]
 
 NAMES = ("a", "b")

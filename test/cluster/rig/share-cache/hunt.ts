@@ -1,6 +1,6 @@
 /** Workloads that look for stale data on a bare volume. */
 import { join } from 'node:path';
-import { checkDirectory, type Change, type ChangeCall, type ReadCall } from '../../../../src/verify/chaos/file-model.ts';
+import { checkDirectory, type Change, type ChangeCall, type ReadCall } from '../../../../src/operations/verify/chaos/file-model.ts';
 import type { Volume } from './volume.ts';
 
 type Planned = Change & { readonly keep?: 'linked' | 'open' };

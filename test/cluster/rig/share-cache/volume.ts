@@ -5,16 +5,16 @@ import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { volume } from '../../../../src/provision/bricks.ts';
-import { nameCachingMountOptions, volumeOptions } from '../../../../src/provision/storage.ts';
-import { agentFolders } from '../../../../src/targets/local/agents/agent-mounts.ts';
-import { planCluster } from '../../../../src/targets/local/settings/settings.ts';
-import { addStorageServices } from '../../../../src/targets/local/share/gluster/volume.ts';
+import { volume } from '../../../../src/storage/bricks.ts';
+import { nameCachingMountOptions, volumeOptions } from '../../../../src/storage/gluster.ts';
+import { agentFolders } from '../../../../src/modes/local/agents/agent-mounts.ts';
+import { planCluster } from '../../../../src/modes/local/settings/settings.ts';
+import { addStorageServices } from '../../../../src/modes/local/share/gluster/volume.ts';
 import { command } from '../../../../src/util/process.ts';
 import { shellQuote } from '../../../../src/util/shell.ts';
 import { closeInput } from '../../../servers/hosts/site/namespace.ts';
 import { until, within } from '../../../support/deadline.ts';
-import { trial } from '../../../unit/targets/local/trial.ts';
+import { trial } from '../../../unit/modes/local/trial.ts';
 
 export interface Volume {
   /** The share of the first agent. */

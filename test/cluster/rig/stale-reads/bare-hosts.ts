@@ -4,19 +4,19 @@ import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { issueCertificate, makeTlsAuthority } from '../../../../src/adapters/tls/authority.ts';
-import { volumeOptions } from '../../../../src/provision/storage.ts';
-import { hostSubject } from '../../../../src/targets/servers/parts/certificates.ts';
-import { serverVolumeOptions } from '../../../../src/targets/servers/parts/gluster/volume.ts';
-import { clientOptions } from '../../../../src/targets/servers/parts/share.ts';
-import { glusterdConfig } from '../../../../src/targets/servers/parts/storage.ts';
+import { volumeOptions } from '../../../../src/storage/gluster.ts';
+import { hostSubject } from '../../../../src/modes/servers/parts/certificates.ts';
+import { serverVolumeOptions } from '../../../../src/modes/servers/parts/gluster/volume.ts';
+import { clientOptions } from '../../../../src/modes/servers/parts/share.ts';
+import { glusterdConfig } from '../../../../src/modes/servers/parts/storage.ts';
 import { command } from '../../../../src/util/process.ts';
 import { shellQuote } from '../../../../src/util/shell.ts';
 import { closeInput } from '../../../servers/hosts/site/namespace.ts';
 import { within } from '../../../support/deadline.ts';
 import { allHosts, awaitConnections, eventually, type ShareHosts } from './cases.ts';
 
-export const provision: string = join(import.meta.dirname, '../../../../src/provision');
-const scripts = join(provision, '../targets/servers/parts/scripts');
+export const storageSource: string = join(import.meta.dirname, '../../../../src/storage');
+const scripts = join(storageSource, '../modes/servers/parts/scripts');
 
 export const addressOf = (host: number): string => `10.9.9.${host + 1}`;
 
@@ -34,7 +34,7 @@ export const brickPid = '$(cat run/gluster/vols/share/*.pid)';
 const start = (service: string, line: string): string => `setsid ${line} >>${service}.log 2>&1 </dev/null & echo $! >${service}.pid`;
 const stop = (service: string): string => `[ ! -e ${service}.pid ] || kill -KILL -- -$(<${service}.pid) || true; rm -f ${service}.pid`;
 const startGlusterd = start('glusterd', './enter glusterd --no-daemon --volfile=$PWD/glusterd.vol --log-level=WARNING --log-file=-');
-const startSupervisor = start('bricks', `bash ${provision}/keep-bricks.sh $PWD/run share $PWD/enter`);
+const startSupervisor = start('bricks', `bash ${storageSource}/gluster_guards/keep-bricks.sh $PWD/run share $PWD/enter`);
 
 function writeHostFiles(root: string): void {
   const authority = makeTlsAuthority('test');
@@ -93,7 +93,7 @@ export async function createBareHosts(cleanup: AsyncDisposableStack): Promise<Ba
       const launcher =
         release === undefined
           ? `env SERVERS='${servers}' bash ${scripts}/mount-share.sh gluster $PWD/storage`
-          : `bash ${provision}/gluster_guards/start-client.sh 24007 '${servers}' $PWD/storage/share`;
+          : `bash ${storageSource}/gluster_guards/start-client.sh 24007 '${servers}' $PWD/storage/share`;
       await sh(host, `${stop('share')}; bash ${scripts}/mount-share.sh prepare $PWD/storage; ${start('share', `${launcher} ${client}`)}`);
       await eventually(hosts, host, 'test -d storage/share/.meta');
     },

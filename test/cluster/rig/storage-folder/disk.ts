@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { mkdirSync, mkdtempSync, rmdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { clusterPaths } from '../../../../src/targets/local/description.ts';
-import { removeFolder } from '../../../../src/targets/local/host/mounts.ts';
+import { clusterPaths } from '../../../../src/modes/local/description.ts';
+import { removeFolder } from '../../../../src/modes/local/host/mounts.ts';
 import { freeMibAt } from '../../../../src/util/files.ts';
 import { command } from '../../../../src/util/process.ts';
 import { JupyterClient } from '../../../servers/hosts/site/jupyter-client.ts';

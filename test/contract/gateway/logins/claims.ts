@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { SsoSettings } from '../../../../src/adapters/oidc-settings.ts';
-import { checkSso } from '../../../../src/provision/checks/sso.ts';
+import { checkSso } from '../../../../src/host/checks/sso.ts';
 import type { World } from '../../../jupyter/features/users/world.ts';
 import { recipe, type Internet } from './internet.ts';
 import { roleOf, ScriptedProvider } from './scripted-provider.ts';

@@ -5,7 +5,7 @@ import { closeSync, existsSync, openSync, readFileSync, rmSync, writeFileSync } 
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { WebSocket } from 'ws';
-import { runCell } from '../../../../src/verify/jupyter-probe.ts';
+import { runCell } from '../../../../src/operations/verify/jupyter-probe.ts';
 import { longCellTimeout, until } from '../../../support/deadline.ts';
 import { KernelClient } from './client.ts';
 import { token, type Fleet, type Member } from './fleet.ts';

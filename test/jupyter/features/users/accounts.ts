@@ -7,7 +7,7 @@ import { LoginStore } from '../../../../src/adapters/clients/login-store.ts';
 import { deleteContainerState } from '../../../../src/adapters/store/delete-container-state.ts';
 import { loginKeyOf } from '../../../../src/adapters/store/login-key.ts';
 import { addUser, listUsers, removeUser, resetUser, setUserRole } from '../../../../src/api/routes/users.ts';
-import { runCell } from '../../../../src/verify/jupyter-probe.ts';
+import { runCell } from '../../../../src/operations/verify/jupyter-probe.ts';
 import { longCellTimeout, until, within } from '../../../support/deadline.ts';
 import { slow } from '../../../support/tags.ts';
 import { TcpProxy } from '../../../contract/servers.ts';

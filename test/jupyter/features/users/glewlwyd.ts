@@ -5,7 +5,7 @@ import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'no
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
-import { cacheDirectory } from '../../../../src/provision/image/image.ts';
+import { cacheDirectory } from '../../../../src/host/image/image.ts';
 import { command } from '../../../../src/util/process.ts';
 import { until } from '../../../support/deadline.ts';
 import { start } from '../../../contract/servers.ts';

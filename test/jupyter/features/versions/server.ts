@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { chmodSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { grantLogin } from '../../../../src/adapters/ssh/operator-login.ts';
-import type { Login } from '../../../../src/targets/ssh/login.ts';
+import type { Login } from '../../../../src/operations/ssh/login.ts';
 import { openNotebookShell } from '../../../contract/ports/notebook-shell.ts';
 import type { NodeRoot, RealNode } from '../../../contract/ports/real-node.ts';
 

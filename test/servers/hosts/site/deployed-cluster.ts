@@ -5,7 +5,7 @@ import { join, resolve } from 'node:path';
 import { stringify } from 'yaml';
 import type { Verification } from '../../../../src/api/routes/diagnostics.ts';
 import { defaultSocketPath } from '../../../../src/api/socket-path.ts';
-import { hostPaths, unitName } from '../../../../src/targets/servers/paths.ts';
+import { hostPaths, unitName } from '../../../../src/modes/servers/paths.ts';
 import type { ClusterStatus } from '../../../../src/domain/monitoring/status.ts';
 import { limits } from '../../../../src/machines/shared/limits.ts';
 import { type CommandResult } from '../../../../src/util/process.ts';

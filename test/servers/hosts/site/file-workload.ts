@@ -1,11 +1,11 @@
 /** The file workload of `chaos mix`, through each server's own mount of the share and through Jupyter. */
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
-import { staleLimitMs } from '../../../../src/provision/storage.ts';
-import { glusterLayout } from '../../../../src/targets/servers/parts/gluster/layout.ts';
-import { hostPaths } from '../../../../src/targets/servers/paths.ts';
-import { commandClient, contentsClient } from '../../../../src/verify/chaos/file-clients.ts';
-import { FileWorkload } from '../../../../src/verify/chaos/file-workload.ts';
+import { staleLimitMs } from '../../../../src/storage/gluster.ts';
+import { glusterLayout } from '../../../../src/modes/servers/parts/gluster/layout.ts';
+import { hostPaths } from '../../../../src/modes/servers/paths.ts';
+import { commandClient, contentsClient } from '../../../../src/operations/verify/chaos/file-clients.ts';
+import { FileWorkload } from '../../../../src/operations/verify/chaos/file-workload.ts';
 import type { DeployedCluster } from './deployed-cluster.ts';
 import type { JupyterClient } from './jupyter-client.ts';
 

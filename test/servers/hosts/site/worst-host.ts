@@ -1,10 +1,10 @@
 /** Gathers every leading role on one server. */
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
-import { tlsFiles } from '../../../../src/targets/servers/parts/certificates.ts';
-import { hostPaths } from '../../../../src/targets/servers/paths.ts';
-import { parseRecord } from '../../../../src/targets/servers/record.ts';
-import { infraClientUrl } from '../../../../src/provision/infra-etcd.ts';
+import { tlsFiles } from '../../../../src/modes/servers/parts/certificates.ts';
+import { hostPaths } from '../../../../src/modes/servers/paths.ts';
+import { parseRecord } from '../../../../src/modes/servers/record.ts';
+import { infraClientUrl } from '../../../../src/host/infra-etcd.ts';
 import { until } from '../../../support/deadline.ts';
 import type { DeployedCluster } from './deployed-cluster.ts';
 import { floatingAddress, type Server } from './site.ts';

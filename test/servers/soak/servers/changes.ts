@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { appendFileSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { hostPaths, unitName } from '../../../../src/targets/servers/paths.ts';
-import { cacheDirectory } from '../../../../src/provision/image/image.ts';
+import { hostPaths, unitName } from '../../../../src/modes/servers/paths.ts';
+import { cacheDirectory } from '../../../../src/host/image/image.ts';
 import { command } from '../../../../src/util/process.ts';
 import { operatorSoak } from '../../hosts/operator-soak.ts';
 import type { DeployedCluster } from '../../hosts/site/deployed-cluster.ts';

@@ -1,6 +1,6 @@
 /** Two hosts lose their containers, and the third one's etcd process dies or is restarted before an operator confirms the recovery. */
 import assert from 'node:assert/strict';
-import { hostPaths } from '../../../../src/targets/servers/paths.ts';
+import { hostPaths } from '../../../../src/modes/servers/paths.ts';
 import { until } from '../../../support/deadline.ts';
 import type { Scenario } from './scenario.ts';
 

@@ -1,6 +1,6 @@
 /** Scenarios for what hosts read after storage faults. */
 import assert from 'node:assert/strict';
-import { hostPaths } from '../../../../src/targets/servers/paths.ts';
+import { hostPaths } from '../../../../src/modes/servers/paths.ts';
 import {
   awaitConnections,
   awaitFastWrites,

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { mkdirSync, mkdtempSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { ShareHost } from '../../../../src/targets/servers/share-test/probe.ts';
+import type { ShareHost } from '../../../../src/modes/servers/share-test/probe.ts';
 import { command, resultOf } from '../../../../src/util/process.ts';
 import { singleQuote } from '../../../../src/util/shell.ts';
 import { until } from '../../../support/deadline.ts';

@@ -1,7 +1,7 @@
 /** What driver.ts runs on three test hosts inside the guest, in this order. A stage keeps no state outside the site. */
 import assert from 'node:assert/strict';
-import { meshDevice } from '../../../../src/targets/servers/parts/mesh.ts';
-import { hostPaths, unitName } from '../../../../src/targets/servers/paths.ts';
+import { meshDevice } from '../../../../src/modes/servers/parts/mesh.ts';
+import { hostPaths, unitName } from '../../../../src/modes/servers/paths.ts';
 import { command } from '../../../../src/util/process.ts';
 import { until } from '../../../support/deadline.ts';
 import type { DeployedCluster } from '../../hosts/site/deployed-cluster.ts';

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { groupByContainer, isOrphan } from '../../../../src/adapters/calico/collector.ts';
-import { assignAddress } from '../../../../src/embedded/calico/cni/ipam.ts';
+import { assignAddress } from '../../../../src/stand-ins/calico/cni/ipam.ts';
 import type { KeyValue } from '../../../../src/adapters/clients/etcd-json.ts';
 import { createMemoryEtcd } from '../../../support/memory-etcd.ts';
 

@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, test } from 'node:test';
 import { createDockerEngine } from '../../../../src/adapters/docker/engine.ts';
-import { createDocker } from '../../../../src/embedded/mesos/agent/docker.ts';
+import { createDocker } from '../../../../src/stand-ins/mesos/agent/docker.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'regent-docker-'));
 const socket = join(folder, 'docker.sock');

@@ -11,7 +11,7 @@ import { join } from 'node:path';
 import { json } from 'node:stream/consumers';
 import { test, type TestContext } from 'node:test';
 import { createDockerEngine } from '../../../../src/adapters/docker/engine.ts';
-import { createDocker, type Exit } from '../../../../src/embedded/mesos/agent/docker.ts';
+import { createDocker, type Exit } from '../../../../src/stand-ins/mesos/agent/docker.ts';
 
 async function started(t: TestContext, server: Server): Promise<Server> {
   t.after(() => server.close().closeAllConnections());

@@ -6,7 +6,7 @@ import { answerFor, exclusionsOf, fixedRoutes, isRouted, refusalOfLookup, type H
 import { isListed, parseRule } from '../../../../src/domain/egress/rules.ts';
 import { readSettings } from '../../../../src/domain/settings.ts';
 import { requireOpenableHostPorts, withoutOwnPorts } from '../../../../src/domain/settings/host-ports.ts';
-import { egressModeFor } from '../../../../src/targets/servers/plan/egress-mode.ts';
+import { egressModeFor } from '../../../../src/modes/servers/plan/egress-mode.ts';
 
 const policyOf = (entries: string, bypass: string | null = null): HostPolicy => ({
   entries: entries.split(','),

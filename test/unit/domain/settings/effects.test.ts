@@ -6,11 +6,11 @@ import { readSettings, settingSpecs } from '../../../../src/domain/settings.ts';
 import { valuesOf } from '../../../../src/domain/settings/effective.ts';
 import { flagsWhere, needsRestart } from '../../../../src/domain/settings/effects.ts';
 import { listSettings } from '../../../../src/domain/settings/origins.ts';
-import { gatewayProgram } from '../../../../src/provision/gateway.ts';
-import { externalRequest, serversRequest } from '../../../../src/targets/operations/change-request.ts';
+import { gatewayProgram } from '../../../../src/host/gateway.ts';
+import { externalRequest, serversRequest } from '../../../../src/operations/change-request.ts';
 import type { Output } from '../../../../src/util/output.ts';
 import { containerDefaults } from '../../../../src/domain/settings/topics/notebooks.ts';
-import { changedProvisionedFlags } from '../../../../src/targets/servers/deployment.ts';
+import { changedProvisionedFlags } from '../../../../src/modes/servers/deployment.ts';
 
 test('every option of up declares its effect, and only the layout needs a stop', () => {
   assert.deepEqual(

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Store } from '#inspector/web/model/store.ts';
-import { LiveWorld } from '../../../../src/demo/live-world.ts';
+import { LiveWorld } from '../../../../src/sim/demo/live-world.ts';
 import { hasDaemon } from '../../../../src/inspector/health.ts';
 import { clusterAt } from '../../../../src/inspector/web/cluster-at.ts';
 import { headlineOf } from '../../../../src/inspector/web/headline.ts';

@@ -1,7 +1,7 @@
 /** Each fault becomes one incident, with its cause, timeline and downtime. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { LiveWorld } from '../../../../src/demo/live-world.ts';
+import { LiveWorld } from '../../../../src/sim/demo/live-world.ts';
 import { find } from '#inspector/web/model/find.ts';
 import type { ClusterFacts } from '../../../../src/inspector/facts.ts';
 import { incidentsOf } from '../../../../src/inspector/web/incidents.ts';

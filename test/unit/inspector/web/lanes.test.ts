@@ -7,7 +7,7 @@ import type { FeedEvent, Json } from '#inspector/feed-format.ts';
 import { evenly } from '#inspector/web/model/activity.ts';
 import { blocksOf, rootLanes, sayRoots, type Span } from '#inspector/web/model/lanes.ts';
 import { Store } from '#inspector/web/model/store.ts';
-import { LiveWorld } from '../../../../src/demo/live-world.ts';
+import { LiveWorld } from '../../../../src/sim/demo/live-world.ts';
 import { containerLabel } from '../../../../src/domain/containers/container-labels.ts';
 import type { ClusterFacts } from '../../../../src/inspector/facts.ts';
 import { lanesOf } from '../../../../src/inspector/web/lanes.ts';

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Store } from '#inspector/web/model/store.ts';
-import { LiveWorld } from '../../../../src/demo/live-world.ts';
+import { LiveWorld } from '../../../../src/sim/demo/live-world.ts';
 import { incidentsOf, inheritIncidents, isRetained } from '../../../../src/inspector/web/incidents.ts';
 import { sayFaults, sayOutage } from '../../../../src/inspector/web/names.ts';
 import { walkthroughOf } from '../../../../src/inspector/web/walkthrough.ts';

@@ -1,4 +1,4 @@
-"""Finds the data folders, which the host mounts (src/provision/data-folders). Nothing here accesses one, so nothing hangs with it."""
+"""Finds the data folders, which the host mounts (src/storage/data-folders). Nothing here accesses one, so nothing hangs with it."""
 
 import json
 import os

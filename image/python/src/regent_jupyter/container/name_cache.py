@@ -8,7 +8,7 @@ import os
 from contextlib import suppress
 from pathlib import Path
 
-# Exceeds `nameCacheSeconds` in src/provision/storage.ts by more than a tick of the kernel's clock.
+# Exceeds `nameCacheSeconds` in src/storage/gluster.ts by more than a tick of the kernel's clock.
 EXPIRY_S = 0.17
 MOUNTS = Path("/proc/self/mountinfo")
 

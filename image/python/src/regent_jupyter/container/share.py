@@ -7,9 +7,9 @@ import time
 HOME = "/shared/home"
 # With `notebook-dir`, a folder of the host is mounted here, and /shared/notebooks links to it. Otherwise it does not exist.
 NOTEBOOK_DIR = "/mnt/regent/notebook-dir"
-# The folder's paths on the host, and its owner's groups (src/targets/local/notebook-dir/mount.ts).
+# The folder's paths on the host, and its owner's groups (src/modes/local/notebook-dir/mount.ts).
 NOTEBOOK_DIR_DESCRIPTION = f"{NOTEBOOK_DIR}.json"
-# Exists while a local cluster blocks the users' writes to a full disk (src/targets/local/share/write-block.ts).
+# Exists while a local cluster blocks the users' writes to a full disk (src/modes/local/share/write-block.ts).
 DISK_FULL = "/mnt/regent/disk-full"
 OUTAGES = {errno.ENOTCONN, errno.ECONNABORTED, errno.EIO, errno.ESTALE}
 RETRY_S = 0.25

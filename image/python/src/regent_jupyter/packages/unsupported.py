@@ -1,4 +1,4 @@
-"""Packages that cannot work in a cluster. src/provision/image/unsupported.ts reads the same list, and refuses to build them in."""
+"""Packages that cannot work in a cluster. src/host/image/unsupported.ts reads the same list, and refuses to build them in."""
 
 import json
 from pathlib import Path

@@ -13,7 +13,7 @@ from . import inventory
 from .patch import UnknownVersionError
 from .source import Module, defines, inherited_names, package_modules
 
-# src/provision/image/own-wheel.ts tells this failure from others by the exit code.
+# src/host/image/own-wheel.ts tells this failure from others by the exit code.
 EXIT_MISSING = 65
 
 # Yields what is missing.

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { test } from 'node:test';
 import { WebSocket } from 'ws';
-import { readClusterFiles } from '../../../../../src/targets/local/access/cluster-files.ts';
+import { readClusterFiles } from '../../../../../src/modes/local/access/cluster-files.ts';
 import { until } from '../../../../support/deadline.ts';
 import { slow } from '../../../../support/tags.ts';
 import { healthy, name } from '../../test-cluster.ts';

@@ -1,0 +1,73 @@
+import assert from 'node:assert/strict';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join, resolve } from 'node:path';
+import { test } from 'node:test';
+import { sourcesOf } from '../../../../src/config/sources.ts';
+import { needsToStart } from '../../../../src/modes/local/lifecycle/needs.ts';
+import { readSavedSettings, writeSavedSettings } from '../../../../src/modes/local/settings/saved-settings.ts';
+import { planCluster } from '../../../../src/modes/local/settings/settings.ts';
+import { mergeKeepingStorage } from '../../../../src/modes/local/share/setting.ts';
+import { shareOf } from '../../../../src/modes/local/share/share.ts';
+import { trial } from './trial.ts';
+
+const storage = '/srv/regent';
+const onFolder = { storage: { given: storage, path: storage, mountPoint: '/' } };
+const inState = { ownShare: 'folder' };
+const onReplicated = { ownShare: 'replicated' };
+const onFormerDefault = {};
+
+const merge = (options: Record<string, unknown>, cluster: object | null, saved = {}, running = {}) =>
+  mergeKeepingStorage(sourcesOf(options, {}), options, { saved, running }, cluster);
+
+test('a cluster keeps its folder, also with --reset or after an interrupted first start', () => {
+  for (const options of [{}, { reset: true }, { storage: `${storage}/` }])
+    for (const known of [{}, { storage }])
+      assert.partialDeepStrictEqual(merge(options, onFolder, known, known), { settings: { storage }, explicit: { storage } });
+});
+
+test('a change in place is refused with the commands that move the files', () => {
+  for (const cluster of [inState, onReplicated, onFormerDefault, onFolder])
+    assert.throws(() => merge({ storage: '/srv/a b' }, cluster), { next: /backup .*down`.*restore .*--storage '\/srv\/a b'`/ });
+  assert.throws(() => merge({ unset: 'storage' }, onFolder, { storage }, { storage }), { next: /restore [^`]*--unset storage`/ });
+});
+
+test('a new cluster gets a folder in its state directory, and an earlier default stays until it has moved', () => {
+  const folderOf = (more = {}, host = {}) =>
+    shareOf(planCluster({ ...trial, ...more }, { standing: null, former: null, taken: [], ...host })).folder;
+  assert.equal(folderOf(), '/var/lib/regent/trial/storage/share');
+  assert.equal(folderOf(onFolder), '/srv/regent/share');
+  assert.equal(folderOf({ isReplicated: true }), null);
+  assert.equal(folderOf({}, { found: onFormerDefault }), null);
+});
+
+test('replicated is kept, can be chosen by an earlier default but not by a folder, and differs from ./replicated', () => {
+  const chosen = { settings: { storage: 'replicated' }, explicit: { storage: 'replicated' } };
+  for (const options of [{}, { reset: true }]) assert.partialDeepStrictEqual(merge(options, onReplicated), chosen);
+  assert.partialDeepStrictEqual(merge({ storage: 'replicated' }, onFormerDefault), chosen);
+  assert.throws(() => merge({ storage: 'replicated' }, inState), /keeps its files in its state directory/);
+  assert.throws(() => merge({ storage: './replicated' }, onReplicated), /keeps its files on replicated storage/);
+  assert.equal(merge({ storage: './replicated' }, null).settings.storage, resolve('replicated'));
+  assert.throws(() => merge({ storage: 'replicatd' }, null), { next: /replicated, or a path/ });
+});
+
+test('a value that 0.6.0 saved and ignored is dropped', (t) => {
+  const state = mkdtempSync(join(tmpdir(), 'regent-settings-'));
+  t.after(() => rmSync(state, { recursive: true }));
+  const folders = { state, run: state };
+  writeSavedSettings(folders, { settings: { storage, nodes: '5' }, addresses: {}, imageInputs: {} });
+  const read = (share: object) => readSavedSettings(folders, { mesos: 'embedded', agents: [], ...share }).settings;
+  assert.deepEqual([onFormerDefault, onFolder].map(read), [{ nodes: '5' }, { storage, nodes: '5' }]);
+});
+
+test("a restore takes the backup's folder, unless another storage is named", () => {
+  const chosen = [{}, { storage: '/srv/new' }, { unset: 'storage' }].map((options) => merge(options, null, { storage }).settings.storage);
+  assert.deepEqual(chosen, [storage, '/srv/new', undefined]);
+});
+
+test('GlusterFS is installed only for replicated storage', () => {
+  const packages = (options: Record<string, unknown>): string =>
+    JSON.stringify(needsToStart({ ...merge({ name: 'never-started', ...options }, null), runningImage: 'any', imageInputs: {} }).programs);
+  assert.match(packages({ storage: 'replicated' }), /glusterfs-server/);
+  for (const options of [{}, { storage }]) assert.doesNotMatch(packages(options), /gluster|rsync/);
+});
