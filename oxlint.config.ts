@@ -26,6 +26,7 @@ const mayImport: Record<string, readonly string[]> = {
   operations: [...belowOperations, 'protocols', 'adapters'],
   modes: ['operations', ...belowOperations, 'labs', 'protocols', 'adapters'],
   cli: ['modes', 'operations', ...belowOperations, 'inspector', 'labs'],
+  bin: ['cli', 'modes', 'operations', ...belowOperations, 'gateway', 'stand-ins', 'protocols', 'adapters'],
 };
 /** For each module, the further modules from which it may import types only. */
 const mayImportTypes: Record<string, readonly string[]> = { machines: ['ports'], inspector: ['machines'] };
@@ -242,7 +243,6 @@ const modeRules: OxlintOverride[] = [
   restrict([`src/modes/{${dispatchers.join(',')}}.ts`], 'modes'),
   restrict(['src/cli/**'], 'cli', noModeBut()),
   restrict(['src/cli/commands/**'], 'cli', noModeBut(), noSelection),
-  restrict(['src/cli/host-service/main.ts'], 'cli', noModeBut('servers')),
   ...Object.entries(commandsOfMode).flatMap(([mode, commands]) => [
     restrict([`src/modes/${mode}/**`], 'modes', noModeBut(mode), noSelection),
     restrict(

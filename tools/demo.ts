@@ -24,5 +24,5 @@ const build = spawnSync(process.execPath, [vite, 'build', '--config', config, '-
 if (build.status !== 0) await fail("the inspector's page could not be built.");
 
 // Imported late, because it needs the dependencies.
-const { main } = await import('../src/cli/main.ts');
+const { main } = await import('../src/cli/command-line.ts');
 await leave(await main(['demo', ...process.argv.slice(2)]));

@@ -1,12 +1,15 @@
 /** Felix and the CNI plugin without Kubernetes. The same settings serve Calico and the embedded stand-in. */
 import { join } from 'node:path';
 import type { EtcdAccess } from '../adapters/calico/datastore.ts';
-import { nodeEnvironment, type Environment, type Program, type Runtime } from './program.ts';
+import { binPath, nodeEnvironment, type Environment, type Program, type Runtime } from './program.ts';
+import { pathsOf } from './versions/paths-0.8.0.ts';
 
 export const felixHealthPort = 9099;
 
-export const embeddedCalico = (sourceDir: string): string => join(sourceDir, 'src/stand-ins/calico/bin');
-export const isEmbeddedCalico = (binDir: string): boolean => binDir.endsWith(embeddedCalico('/'));
+export const embeddedCalico = (sourceDir: string): string => binPath(sourceDir, 'embedded-calico');
+/** A cluster's stored description may name the folder in a copy of an earlier release. */
+export const isEmbeddedCalico = (binDir: string): boolean =>
+  pathsOf('src/bin/embedded-calico/calico').some((path) => join(binDir, 'calico').endsWith(`/${path}`));
 
 export interface CalicoNode {
   readonly name: string;

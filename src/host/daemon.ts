@@ -3,5 +3,5 @@ import { lowMemoryFlags, regentProgram, type Program, type Runtime } from './pro
 const nodeFlags = [...lowMemoryFlags, '--max-old-space-size=256'];
 
 export function daemonProgram(runtime: Runtime, configFile: string): Program {
-  return regentProgram(runtime, 'src/cli/main.ts', ['run', '--config', configFile], nodeFlags);
+  return regentProgram(runtime, 'regent.ts', ['run', '--config', configFile], nodeFlags);
 }

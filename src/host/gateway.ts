@@ -22,7 +22,7 @@ export interface Gateway
 export function gatewayProgram(runtime: Runtime, gateway: Gateway): Program {
   const { name, infraEtcd, signer, pool, listen, relay } = gateway;
   const { ca, cert, key, login } = accessOf(infraEtcd);
-  return regentProgram(runtime, 'src/gateway/main.ts', [
+  return regentProgram(runtime, 'gateway.ts', [
     `--name=${name}`,
     `--etcd=${endpointsOf(infraEtcd).join(',')}`,
     `--signer=${signer}`,

@@ -25,7 +25,7 @@ export function mesosMasterProgram(runtime: Runtime, master: MesosMaster): Progr
     zk: master.zookeeper?.url,
     'zk-session-timeout': master.zookeeper?.sessionMs,
   });
-  return regentProgram(runtime, 'src/stand-ins/mesos/master.ts', args, lowMemoryFlags);
+  return regentProgram(runtime, 'mesos-master.ts', args, lowMemoryFlags);
 }
 
 export interface MesosAgent {
@@ -61,5 +61,5 @@ export function mesosAgentProgram(runtime: Runtime, agent: MesosAgent): Program 
     attributes: `storage:${agent.storageDir}`,
     resources: `cpus:${agent.cpus};mem:${agent.memMib};disk:10000`,
   });
-  return regentProgram(runtime, 'src/stand-ins/mesos/agent.ts', args, lowMemoryFlags);
+  return regentProgram(runtime, 'mesos-agent.ts', args, lowMemoryFlags);
 }

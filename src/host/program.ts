@@ -24,9 +24,12 @@ export function nodeEnvironment({ nodeProgram, sourceDir }: Runtime): Environmen
 /** Node flags that save memory in a mostly idle program: a small young generation, one worker thread and no optimizing compiler. */
 export const lowMemoryFlags: readonly string[] = ['--max-semi-space-size=1', '--v8-pool-size=1', '--no-opt', '--no-maglev'];
 
-/** @param entry path of the main module, relative to `sourceDir` */
+/** Units and installed copies execute only the files of this folder, so that other code can move without a change to a unit. */
+export const binPath = (sourceDir: string, entry: string): string => join(sourceDir, 'src/bin', entry);
+
+/** @param entry a file of src/bin */
 export function regentProgram(runtime: Runtime, entry: string, args: readonly string[], nodeFlags: readonly string[] = []): Program {
-  return { env: nodeEnvironment(runtime), command: [runtime.nodeProgram, ...nodeFlags, join(runtime.sourceDir, entry), ...args] };
+  return { env: nodeEnvironment(runtime), command: [runtime.nodeProgram, ...nodeFlags, binPath(runtime.sourceDir, entry), ...args] };
 }
 
 /** `--name value` for each option that has a value. */

@@ -25,7 +25,7 @@ after(async () => {
 
 /** Runs `regent inspect FILE` until `end` is called. */
 async function inspectFile(file: string): Promise<{ readonly url: string; readonly end: () => Promise<void> }> {
-  const child = spawn(process.execPath, [join(root, 'src/cli/main.ts'), 'inspect', file, '--json'], {
+  const child = spawn(process.execPath, [join(root, 'src/bin/regent.ts'), 'inspect', file, '--json'], {
     stdio: ['ignore', 'pipe', 'inherit'],
   });
   const ended = new Promise<void>((resolve) => child.once('close', () => resolve()));

@@ -6,7 +6,7 @@ import { command } from '../../src/util/process.ts';
 import { skipUnless } from '../support/prerequisites.ts';
 
 const dataplane = join(import.meta.dirname, '../../src/stand-ins/calico/cni/dataplane.ts');
-const configureMesh = join(import.meta.dirname, '../../src/modes/servers/parts/scripts/configure-mesh.sh');
+const configureMesh = join(import.meta.dirname, '../../src/bin/configure-mesh.sh');
 const skip = skipUnless(process.getuid?.() === 0, 'needs root');
 
 /** Runs in namespaces of its own, with a veth pair in the place of WireGuard. Resolves to what the agent read from the container. */

@@ -12,7 +12,7 @@ import { command, tryCommand } from '../../src/util/process.ts';
 import { Cluster } from './mesos/cluster.ts';
 import { listening, TestEtcd } from './servers.ts';
 
-const main = join(import.meta.dirname, '../../src/cli/main.ts');
+const main = join(import.meta.dirname, '../../src/bin/regent.ts');
 const folder = mkdtempSync(join(tmpdir(), 'regent-doctor-'));
 const name = `doctor${process.pid.toString(36)}`;
 /** Occupies a port, and drops every connection. */

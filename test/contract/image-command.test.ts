@@ -13,7 +13,7 @@ test('`image` builds a missing archive from the cached layers', { skip: noNode }
   t.after(() => rmSync(cache, { recursive: true }));
   mkdirSync(join(cache, 'image'));
   for (const layer of ['basePath', 'etcdPath'] as const) linkSync(nodeImage()[layer], nodeImage(cache)[layer]);
-  const regent = [`REGENT_CACHE=${cache}`, process.execPath, join(installationRoot, 'src/cli/main.ts')];
+  const regent = [`REGENT_CACHE=${cache}`, process.execPath, join(installationRoot, 'src/bin/regent.ts')];
   const { tag, path } = JSON.parse(await command('env', [...regent, 'image', '--json'], { timeoutMs: 500_000 })) as Record<string, string>;
   assert.equal(imageArchive(String(path)).tag, tag);
 });

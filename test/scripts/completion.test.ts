@@ -9,7 +9,7 @@ import { test } from 'node:test';
 import { command } from '../../src/util/process.ts';
 import { until } from '../support/deadline.ts';
 
-const main = join(import.meta.dirname, '../../src/cli/main.ts');
+const main = join(import.meta.dirname, '../../src/bin/regent.ts');
 const cases = {
   'regent doct\t': 'doctor',
   './regent veri\t': 'verify',

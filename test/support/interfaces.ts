@@ -6,7 +6,7 @@ import { globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Command } from 'commander';
 import { nodesOf } from '#model-tests';
-import { makeProgram } from '../../src/cli/main.ts';
+import { makeProgram } from '../../src/cli/command-line.ts';
 import { faultNames } from '../../src/domain/fault-names.ts';
 import { releasedPath } from '../../src/domain/monitoring/released-names.ts';
 import { settingSpecs } from '../../src/domain/settings.ts';

@@ -2,6 +2,7 @@
 import { createHash } from 'node:crypto';
 import { chmodSync, constants, copyFileSync, existsSync, mkdirSync, readdirSync, readFileSync, renameSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { isOldPathLink } from './paths-0.8.0.ts';
 
 /** A checkout or an installed package, with the programs that its launcher provided. */
 export interface Installation {
@@ -65,10 +66,13 @@ export function addPage({ root }: Installation, copy: string): void {
   renameSync(`${target}.partial`, target);
 }
 
-const sourceFiles = (root: string): readonly string[] => sources.flatMap((path) => filesUnder(root, path, notSource));
+const sourceFiles = (root: string): readonly string[] =>
+  sources.flatMap((path) => filesUnder(root, path, notSource)).filter((file) => !isOldPathLink(root, file));
 
-export const ownFiles = (root: string): readonly string[] =>
-  [...sources, 'src/.installed', reportScripts].flatMap((path) => filesUnder(root, path, notSource));
+export const ownFiles = (root: string): readonly string[] => [
+  ...sourceFiles(root),
+  ...['src/.installed', reportScripts].flatMap((path) => filesUnder(root, path, notSource)),
+];
 export const pageFiles = (root: string): readonly string[] => filesUnder(root, page, notSource);
 export const nodeFiles = (root: string): readonly string[] => [nodeOf('.'), ...librariesOf(root, nodeOf('.'))];
 export const moduleFiles = (root: string): readonly string[] =>

@@ -120,7 +120,7 @@ export class SshServer implements Server {
     if (this.#deployer === undefined) {
       const copy = join(this.#paths.install, 'versions', this.#version);
       const node = ['env', `NODE_COMPILE_CACHE=${copy}/.cache/compile`, `${copy}/node_modules/.bin/node`];
-      const session = this.spawn([...node, `${copy}/src/modes/servers/host/main.ts`, JSON.stringify(this.#paths)]);
+      const session = this.spawn([...node, `${copy}/src/bin/deployer.ts`, JSON.stringify(this.#paths)]);
       const failure = exitOf(session).then(({ stderr }) => this.#lost(stderr.trim().slice(-1_500)));
       this.#deployer = callsOver(this.label, session.stdout, session.stdin, failure, (line) => this.onProgress?.(line));
     }

@@ -2,7 +2,7 @@
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { tryReadJson } from '../../util/files.ts';
-import type { Program } from '../../host/program.ts';
+import { binPath, type Program } from '../../host/program.ts';
 
 /** The result of a check. The service mounts the folder only while `path`, `owner`, `mountPoint` and `submounts` still hold. */
 export interface DataFolder {
@@ -42,7 +42,7 @@ const folderStates = ({ run }: DataHome): readonly FolderState[] => tryReadJson(
  * @param storageDirs the folders that the host's containers bind
  */
 export function dataProgram(sourceDir: string, home: DataHome, storageDirs: readonly string[]): Program {
-  const script = join(sourceDir, 'src/storage/data-folders/keep_mounted.py');
+  const script = binPath(sourceDir, 'keep_data_folders.py');
   return { command: ['/usr/bin/env', 'python3', '-BES', '-Xutf8', script, recordFile(home), join(home.run, 'data'), ...storageDirs] };
 }
 

@@ -38,7 +38,7 @@ function run(program: string, args: readonly string[], options: { env?: NodeJS.P
   });
 }
 
-const regent = (...args: string[]): Promise<Result> => run(process.execPath, [join(root, 'src/cli/main.ts'), ...args]);
+const regent = (...args: string[]): Promise<Result> => run(process.execPath, [join(root, 'src/bin/regent.ts'), ...args]);
 
 interface UpOutput {
   readonly network: string;
@@ -82,7 +82,7 @@ describe('local infrastructure for an external Mesos', () => {
   });
 
   test("no Mesos is started, and each agent's command enters its own network and mounts", async () => {
-    assert.equal((await run('pgrep', ['-f', `stand-ins/mesos.*${name}`])).out, '');
+    assert.equal((await run('pgrep', ['-f', `bin/mesos-.*${name}`])).out, '');
     for (const [k, agent] of cluster.agents.entries()) {
       const { out } = await asAgent(
         k,

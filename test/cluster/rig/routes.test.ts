@@ -121,7 +121,7 @@ describe("the upkeep of a local cluster's network", { concurrency: 1, skip: !can
     };
     await until('etcd takes the blocks', () => put(borrowed) && put(emptyBlock('10.251.64.64/26', 'agent2', 1n)), 60_000);
     children.push(
-      spawn(process.execPath, [join(import.meta.dirname, '../../../src/modes/local/upkeep.ts'), name], {
+      spawn(process.execPath, [join(import.meta.dirname, '../../../src/bin/upkeep.ts'), name], {
         stdio: ['ignore', 'pipe', 'inherit'],
       }),
     );

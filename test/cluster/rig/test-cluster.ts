@@ -14,7 +14,7 @@ import { until } from '../../support/deadline.ts';
 import { freePort } from '../../support/free-ports.ts';
 
 export const name = clusterName('t');
-export const main = join(import.meta.dirname, '../../../src/cli/main.ts');
+export const main = join(import.meta.dirname, '../../../src/bin/regent.ts');
 /** For the tests' own files; deleted with the cluster. */
 export const scratch = mkdtempSync(join(tmpdir(), 'regent-test-'));
 /** The gateway's `ADDRESS:PORT`. */

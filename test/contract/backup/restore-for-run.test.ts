@@ -13,7 +13,7 @@ import { tryCommand } from '../../../src/util/process.ts';
 import { TestEtcd } from '../servers.ts';
 import { archiveOf, cluster, newFolder, sampleFiles } from './fixtures.ts';
 
-const main = join(import.meta.dirname, '../../../src/cli/main.ts');
+const main = join(import.meta.dirname, '../../../src/bin/regent.ts');
 
 test('a restore for run writes the share, the secrets and a configuration, under another name and only once', async () => {
   const { url } = await TestEtcd.start();

@@ -120,7 +120,7 @@ describe('a rotation of the login key', { skip: noEtcd }, () => {
       listen: `127.0.0.1:${port}`,
     };
     const args = ['gateway', '--logins', ...Object.entries(flags).map(([flag, value]) => `--${flag}=${value}`)];
-    const { child, ended, output } = start(process.execPath, [join(import.meta.dirname, '../../../src/cli/main.ts'), ...args]);
+    const { child, ended, output } = start(process.execPath, [join(import.meta.dirname, '../../../src/bin/regent.ts'), ...args]);
     t.after(() => (child.kill(), ended));
     await until('it listens', () => output().includes('listening') || child.exitCode !== null, 60_000);
     assert.equal(child.exitCode, null, output());

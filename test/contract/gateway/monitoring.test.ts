@@ -98,7 +98,13 @@ describe('gateway monitoring', () => {
     const config = join(folder, 'regent.yaml');
     const settings = { socket: join(folder, 'absent.sock'), listen: `127.0.0.1:${gateway.port}`, 'tls-cert': files.cert };
     writeFileSync(config, JSON.stringify(settings));
-    const check = start(process.execPath, [join(import.meta.dirname, '../../../src/cli/main.ts'), 'status', '--check', '--config', config]);
+    const check = start(process.execPath, [
+      join(import.meta.dirname, '../../../src/bin/regent.ts'),
+      'status',
+      '--check',
+      '--config',
+      config,
+    ]);
     assert.equal(await check.ended, 0, check.output());
   });
 

@@ -105,7 +105,7 @@ describe('Docker Compose', { skip: process.getuid?.() !== 0 && 'needs root' }, (
 
     before(async () => {
       formerVersion = await version();
-      await sh(`echo '// A newer version.' >>src/cli/main.ts
+      await sh(`echo '// A newer version.' >>src/bin/regent.ts
         sed -Ei '/REGENT_STORAGE/d; s/# (REGENT_|- |command:)/\\1/; s/(REGENT_EGRESS:) [a-z.,]+/\\1 web:8000/' compose.yaml
         mkdir ~/notebooks ~/datasets
         echo 1,2 >~/datasets/sales.csv

@@ -7,7 +7,7 @@ import { test } from 'node:test';
 import { until, within } from '../../support/deadline.ts';
 import { Namespace } from './site/namespace.ts';
 
-const script = join(import.meta.dirname, '../../../src/modes/servers/parts/scripts/mount-share.sh');
+const script = join(import.meta.dirname, '../../../src/bin/mount-share.sh');
 
 test("containers get the site's file system, and never the local folder below it", async (t) => {
   const folder = mkdtempSync(join(tmpdir(), 'regent-site-mount-'));

@@ -32,7 +32,7 @@ if (import.meta.main) {
   };
   process.on('message', (args: readonly string[]) => {
     stderr = '';
-    void import('../../../src/cli/main.ts')
+    void import('../../../src/cli/command-line.ts')
       .then(({ main }) => main(args))
       .then((exitCode) => process.send?.({ exitCode, stdout: '', stderr }));
   });

@@ -6,7 +6,7 @@ import { createServer, type AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { tryCommand, type CommandResult } from '../../../src/util/process.ts';
 
-export const main = join(import.meta.dirname, '../../../src/cli/main.ts');
+export const main = join(import.meta.dirname, '../../../src/bin/regent.ts');
 
 export interface Background {
   readonly output: () => string;

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { clusterPaths } from '../../../src/modes/local/description.ts';
 import { tryCommand } from '../../../src/util/process.ts';
 
-const main = join(import.meta.dirname, '../../../src/cli/main.ts');
+const main = join(import.meta.dirname, '../../../src/bin/regent.ts');
 
 /** @param list the file that `clusterName` appends to */
 export async function removeClusters(list: string, log: (line: string) => void): Promise<void> {

@@ -5,7 +5,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { test } from 'node:test';
 import type { Command } from 'commander';
-import { makeProgram } from '../../../src/cli/main.ts';
+import { makeProgram } from '../../../src/cli/command-line.ts';
 
 const root = resolve(import.meta.dirname, '../../..');
 const program = makeProgram(() => undefined);

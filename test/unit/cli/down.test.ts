@@ -72,7 +72,7 @@ test("down stops nothing while another process holds the cluster's lock", async 
   const name = `u${process.pid.toString(36)}`;
   await withLock(name, 0, async () => {
     const { status, err } = await new Promise<{ status: number; err: string }>((resolve) => {
-      const child = spawn(process.execPath, [join(import.meta.dirname, '../../../src/cli/main.ts'), 'down', '--name', name], {
+      const child = spawn(process.execPath, [join(import.meta.dirname, '../../../src/bin/regent.ts'), 'down', '--name', name], {
         stdio: ['ignore', 'ignore', 'pipe'],
       });
       let text = '';

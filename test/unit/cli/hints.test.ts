@@ -4,7 +4,7 @@ import { spawnSync } from 'node:child_process';
 import { globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { makeProgram } from '../../../src/cli/main.ts';
+import { makeProgram } from '../../../src/cli/command-line.ts';
 import { namedOutput } from '../../../src/cli/named-output.ts';
 import { createOutput } from '../../../src/util/output.ts';
 import { hint, nameHints, nameHintsInJson } from '../../../src/domain/hint.ts';
@@ -50,14 +50,14 @@ test('the default cluster is named while the environment selects another', async
 });
 
 test('a piped configuration file is still there after its name has been read', () => {
-  const script = 'printf "name: ops\\ntls: true\\ninspect: 0.0.0.0:7000" | "$0" src/cli/main.ts run --config /dev/stdin';
+  const script = 'printf "name: ops\\ntls: true\\ninspect: 0.0.0.0:7000" | "$0" src/bin/regent.ts run --config /dev/stdin';
   const { status, stderr } = spawnSync('sh', ['-c', script, process.execPath], { cwd: root, encoding: 'utf8' });
   assert.equal(status, 2);
   assert.match(stderr, /tls is set, but `run` has no certificate/);
 });
 
 test('every hint in the source has the form that gets a name, or interpolates one', () => {
-  const helpTexts = ['src/cli/main.ts', 'src/cli/program/', 'src/domain/settings/topics/'];
+  const helpTexts = ['src/cli/command-line.ts', 'src/cli/program/', 'src/domain/settings/topics/'];
   const verbs = commands.flatMap(({ path, actsOnCluster }) => (actsOnCluster ? path : []));
   const mention = new RegExp(`(?:\\./|\`)regent (?:${verbs.join('|')})\\b`);
   const lines = globSync('src/**/*.{ts,tsx}', { cwd: root })

@@ -6,7 +6,7 @@ import { test } from 'node:test';
 import { exitOf } from '../../../src/util/process.ts';
 import { fakeDaemon } from './fake-daemon.ts';
 
-const main = join(import.meta.dirname, '../../../src/cli/main.ts');
+const main = join(import.meta.dirname, '../../../src/bin/regent.ts');
 
 for (const [args, files] of [
   [['verify'], /verify-\*/],

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { describe, test } from 'node:test';
 import { clusterPaths } from '../../../src/modes/local/description.ts';
 
-const main = join(import.meta.dirname, '../../../src/cli/main.ts');
+const main = join(import.meta.dirname, '../../../src/bin/regent.ts');
 
 function regent(args: readonly string[], env: Readonly<Record<string, string>> = {}): Promise<{ status: number; err: string }> {
   return new Promise((resolve) => {

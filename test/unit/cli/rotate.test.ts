@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { tryCommand, type CommandResult } from '../../../src/util/process.ts';
 
-const main = join(import.meta.dirname, '../../../src/cli/main.ts');
+const main = join(import.meta.dirname, '../../../src/bin/regent.ts');
 const line = (value: object): string => `${JSON.stringify(value)}\n`;
 
 /** Runs `rotate` against a daemon that responds in this way. */

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { main } from '../../../src/cli/main.ts';
+import { main } from '../../../src/cli/command-line.ts';
 
 test('an option may stand before its subcommand, even if its value is the name of one', async (t) => {
   const write = t.mock.method(process.stderr, 'write', () => true);

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ApiClient } from '../../../src/api/client.ts';
-import { makeProgram } from '../../../src/cli/main.ts';
+import { makeProgram } from '../../../src/cli/command-line.ts';
 import { nameHints, selectInHints } from '../../../src/domain/hint.ts';
 import { printDaemonLog } from '../../../src/modes/external/logs.ts';
 import { servicesNamed } from '../../../src/modes/local/access/logs.ts';

@@ -7,7 +7,7 @@ import { after, test } from 'node:test';
 import { stringify } from 'yaml';
 import { readHostFiles } from '../../../src/adapters/backup/host-files.ts';
 import { parseManifest } from '../../../src/adapters/backup/manifest.ts';
-import { makeProgram } from '../../../src/cli/main.ts';
+import { makeProgram } from '../../../src/cli/command-line.ts';
 import { gatherSettings, sourcesOf } from '../../../src/config/sources.ts';
 import { readSettings, settingSpecs } from '../../../src/domain/settings.ts';
 import { retiredSettings, type RetiredSetting } from '../../../src/domain/settings/retired.ts';

@@ -243,7 +243,7 @@ test('the command line shows the warnings of a stored job, and edits only what i
     else void readInput(route, request).then(async (input) => response.end(JSON.stringify(await actions[action](input))));
   }).listen(socket);
   t.after(() => server.close());
-  const main = join(import.meta.dirname, '../../../src/cli/main.ts');
+  const main = join(import.meta.dirname, '../../../src/bin/regent.ts');
   const jobs = (...args: string[]) => tryCommand(process.execPath, [main, 'jobs', '--socket', socket, ...args]);
 
   const shown = await jobs('show', 'report');

@@ -13,7 +13,7 @@ const block = /<!-- output of (\.\/regent [^\n]*) -->\n\n```text\n[\s\S]*?```\n/
 
 function outputOf(command: string): string {
   const args = command.split(' ').slice(1);
-  const { stdout, stderr, status } = spawnSync(process.execPath, ['src/cli/main.ts', ...args], { cwd: root, encoding: 'utf8' });
+  const { stdout, stderr, status } = spawnSync(process.execPath, ['src/bin/regent.ts', ...args], { cwd: root, encoding: 'utf8' });
   assert.equal(status, 0, `${command}: ${stderr}`);
   return stdout.replaceAll(/[ \t]+$/gm, '').trimEnd();
 }

@@ -16,7 +16,7 @@ import { startLab } from '../../../src/labs/runner/live-lab.ts';
 import { protocols } from '../../../src/labs/labs.ts';
 import { manualClock, isFrame, openViewer, realClock } from './parts.ts';
 
-const main = resolve(import.meta.dirname, '../../../src/cli/main.ts');
+const main = resolve(import.meta.dirname, '../../../src/bin/regent.ts');
 const machine = createMachine({ id: 'm', initial: 'a', states: { a: { on: { go: 'b' } }, b: {} } });
 
 interface Running {

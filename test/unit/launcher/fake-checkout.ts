@@ -75,7 +75,7 @@ export class FakeCheckout implements Disposable {
   constructor() {
     for (const folder of [
       this.bin,
-      join(this.root, 'src/cli'),
+      join(this.root, 'src/bin'),
       join(this.root, 'tools/node'),
       join(this.root, 'image'),
       join(this.root, 'packages/inspector/src'),
@@ -92,7 +92,7 @@ export class FakeCheckout implements Disposable {
     for (const file of ['install.py', 'linux-64.txt']) writeFileSync(join(this.root, 'tools/node', file), file);
     this.copy('regent', 'src/host/needs');
     writeFileSync(join(this.root, 'package-lock.json'), '{"lockfileVersion":3}');
-    writeFileSync(join(this.root, 'src/cli/main.ts'), '');
+    writeFileSync(join(this.root, 'src/bin/regent.ts'), '');
     this.program('npm', 'true');
     this.offerNode('shift; echo "node: $*"; exit "${STATUS:-0}"');
   }

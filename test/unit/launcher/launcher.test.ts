@@ -28,7 +28,7 @@ test('a second run installs nothing and logs nothing', async () => {
 test('Node starts from a snapshot, which is created once and goes with that Node', async () => {
   using checkout = new FakeCheckout();
   checkout.offerNode(`exec '${process.execPath}' "$@"`);
-  writeFileSync(join(checkout.root, 'src/cli/main.ts'), 'console.log([...process.execArgv, ...process.argv.slice(2)].join(" "));');
+  writeFileSync(join(checkout.root, 'src/bin/regent.ts'), 'console.log([...process.execArgv, ...process.argv.slice(2)].join(" "));');
   const snapshot = join(checkout.root, 'node_modules/node/startup.blob');
   assert.equal((await checkout.run(['status'])).stdout, `--snapshot-blob ${snapshot} status\n`);
   const { ino } = statSync(snapshot);
@@ -233,7 +233,7 @@ test(
   },
   async () => {
     using checkout = new FakeCheckout();
-    const main = join(checkout.root, 'src/cli/main.ts');
+    const main = join(checkout.root, 'src/bin/regent.ts');
     for (const [path, mode, group] of [
       [main, 0o666, 0],
       [main, 0o664, nobody],

@@ -28,7 +28,7 @@ test("the inspector's page is built on demand, once, and again when its source c
     ['demo', '--help'],
   ])
     await checkout.run(args);
-  await checkout.run([join(checkout.root, 'src/cli/main.ts'), ...inspect], { via: process.execPath });
+  await checkout.run([join(checkout.root, 'src/bin/regent.ts'), ...inspect], { via: process.execPath });
   assert.deepEqual(checkout.callsOf(/./), []);
   await Promise.all([checkout.run(inspect), checkout.run(inspect)]);
   await checkout.run(inspect, { environment: { LANG: 'de_DE.UTF-8' } });

@@ -1,8 +1,10 @@
+import { globSync } from 'node:fs';
 import { join } from 'node:path';
 import { RegentError } from '../../../domain/errors.ts';
 import { planSettings } from '../../../domain/changes/local-plan.ts';
 import { commandVersion } from '../../../host/versions/manifest.ts';
 import { nodeOf } from '../../../host/versions/contents.ts';
+import { pathsOf } from '../../../host/versions/paths-0.8.0.ts';
 import { command } from '../../../util/process.ts';
 import { requireSameVersion, runningVersion } from '../versions/running.ts';
 import { versions } from '../versions/store.ts';
@@ -25,8 +27,10 @@ export async function resumeRestart(name: string, output: Output): Promise<void>
   if (!output.quiet) output.err(`regent: waiting for the change of ${Object.keys(awaited.to).join(', ')}\n`);
   // Only the cluster's own version can write its services' scripts.
   const own = versions.link(name);
-  if ((runningVersion(name) ?? commandVersion()) !== commandVersion())
-    await command(nodeOf(own), [join(own, 'src/modes/local/apply/main.ts'), name], { timeoutMs: lockWaitMs });
+  if ((runningVersion(name) ?? commandVersion()) !== commandVersion()) {
+    const [entry = ''] = globSync(pathsOf('src/bin/finish-change.ts'), { cwd: own });
+    await command(nodeOf(own), [join(own, entry), name], { timeoutMs: lockWaitMs });
+  }
   await withLock(upgradeLock(name), lockWaitMs, async () => {
     const record = readRestartRecord(name);
     if (record === null) return;

@@ -2,6 +2,8 @@
 import { spawn } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
+import { binPath } from '../../../host/program.ts';
+import { installationRoot } from '../../../util/installation.ts';
 import { clusterPaths } from '../description.ts';
 import { restartRecordFile } from './restart-record.ts';
 
@@ -15,7 +17,7 @@ export function watchPendingChange(name: string): void {
   const later = (): unknown => setTimeout(check, checkEveryMs);
   const check = (): unknown =>
     existsSync(pendingChangeFile(name)) || existsSync(restartRecordFile(name))
-      ? spawn(process.execPath, [join(import.meta.dirname, 'main.ts'), name], { stdio: 'inherit' })
+      ? spawn(process.execPath, [binPath(installationRoot, 'finish-change.ts'), name], { stdio: 'inherit' })
           .on('error', () => undefined)
           .on('close', later)
       : later();

@@ -40,7 +40,7 @@ export function addControlPlaneServices(cluster: LocalCluster, services: string,
   // This etcd serves a few requests per second. One scheduler thread and 5 ms of timer slack halve the Go runtime's wake-ups.
   const before = ['export GOMAXPROCS=1', 'echo 5000000 > /proc/self/timerslack_ns'];
   addService(services, cluster.logDir, { name: 'infra-etcd', before, ...localInfraEtcd(cluster, settings) });
-  add('upkeep', regentProgram(settings, 'src/modes/local/upkeep.ts', [cluster.name, etcdctlOf(settings)], lowMemoryFlags));
+  add('upkeep', regentProgram(settings, 'upkeep.ts', [cluster.name, etcdctlOf(settings)], lowMemoryFlags));
   for (const service of zooKeeperServices(cluster)) addService(services, cluster.logDir, service);
   for (const agent of cluster.agents) {
     const node = calicoNode(cluster, agent);

@@ -6,6 +6,7 @@ import { RegentError } from '../../../domain/errors.ts';
 import { settingSpecs, type SettingSpec } from '../../../domain/settings.ts';
 import { writeDurably } from '../../../util/files.ts';
 import type { LocalCluster, ClusterPaths } from '../description.ts';
+import { isEmbeddedCalico } from '../../../host/calico.ts';
 import { attempt } from '../../../util/attempt.ts';
 import type { SettingValues } from '../../../domain/settings/effective.ts';
 import { isFormerDefault, withoutFormerDefaults, withoutRetired } from '../../../domain/settings/retired.ts';
@@ -97,7 +98,7 @@ function deriveSettings(folders: Folders, cluster: Layout): SavedSettings {
     'stall-ms',
     ...(cluster.mesos === 'embedded' ? ['mesos', 'mesos-principal', 'mesos-secret-file', 'containerizer'] : []),
     ...(config['tls-cert'] === join(folders.state, 'tls/certificate.pem') ? ['tls-cert', 'tls-key'] : []),
-    ...(config['calico-bin']?.endsWith('/src/embedded/calico/bin') === true ? ['calico-bin'] : []),
+    ...(isEmbeddedCalico(config['calico-bin'] ?? '') ? ['calico-bin'] : []),
     ...(config['inspect']?.startsWith('127.0.0.1:') === true ? ['inspect'] : []),
   ];
   const pick = (flags: readonly string[]): SettingValues =>

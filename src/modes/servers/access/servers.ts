@@ -59,7 +59,7 @@ export function serversOverSsh(name: string, route: SshRoute): Servers {
   return {
     deployment: async () => latest ?? refresh(),
     refresh,
-    open: ({ ssh }) => sshStream(sshTo(ssh), hostServiceProgram(name, 'stdio')),
+    open: ({ ssh }) => sshStream(sshTo(ssh), hostServiceProgram(name)),
   };
 }
 

@@ -1,12 +1,18 @@
 /** Connects a workstation to the host service, by starting it over SSH. This also works while the mesh is down. */
+import { join } from 'node:path';
 import { Duplex } from 'node:stream';
-import { regentProgram, type Program } from '../../../host/program.ts';
+import { nodeEnvironment, type Program } from '../../../host/program.ts';
+import { pathsOf } from '../../../host/versions/paths-0.8.0.ts';
 import { exitOf } from '../../../util/process.ts';
 import { hostPaths } from '../paths.ts';
 import type { SshHost } from '../ssh.ts';
 
-export function hostServiceProgram(name: string, transport: 'stdio' | 'socket'): Program {
-  return regentProgram(hostPaths(name).runtime, 'src/cli/host-service/main.ts', [name, transport]);
+/** Serves one request, with the copy that the host runs. */
+export function hostServiceProgram(name: string): Program {
+  const { runtime } = hostPaths(name);
+  const entries = pathsOf('src/bin/host-service.ts').map((path) => join(runtime.sourceDir, path));
+  const script = 'node=$1 name=$2; shift 2; [ -e "$1" ] || shift; exec "$node" "$1" "$name" stdio';
+  return { env: nodeEnvironment(runtime), command: ['sh', '-c', script, 'sh', runtime.nodeProgram, name, ...entries] };
 }
 
 /** Runs a program as root. The stream fails with an error that names the host and the fix; destroying it closes the program's input. */

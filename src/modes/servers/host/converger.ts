@@ -17,7 +17,8 @@ export async function installPart(part: Part, context: HookContext, { paths, toW
   ]);
   writeLedger(context.paths, part.name, { files: paths, units: Object.fromEntries(due) });
   for (const { path, content, mode } of toWrite) installFile(path, content, mode);
-  if (units.some(({ isOutdated }) => isOutdated)) await new Systemd(context.run).reloadUnitFiles();
+  if (units.some(({ isOutdated }) => isOutdated) || toWrite.some(({ path }) => path.startsWith(context.paths.units)))
+    await new Systemd(context.run).reloadUnitFiles();
   await part.prepare?.(context);
 }
 

@@ -2,6 +2,7 @@
 import { createHash } from 'node:crypto';
 import { readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
+import { withOldPaths } from '../../../host/versions/paths-0.8.0.ts';
 import type { HookContext, HostFile, Part, Unit } from '../part.ts';
 import { readLedger, type Fingerprints, type LedgerEntry } from './ledger.ts';
 import { Systemd } from './systemd.ts';
@@ -29,12 +30,15 @@ export async function differenceOf(part: Part, context: HookContext): Promise<Di
   const files = [...ownFiles, ...units.map((unit) => ({ path: pathOf(unit), content: unit.text, mode: 0o644 }))];
   const paths = files.map(({ path }) => path);
   const changed = files.filter((file) => !hasContent(file)).map(({ path }) => path);
+  // A file that differs only in the paths of Regent's programs is rewritten, but its unit keeps running.
+  const asBefore = files.map((file) => (typeof file.content === 'string' ? { ...file, content: withOldPaths(file.content) } : file));
+  const outdated = asBefore.filter((file) => changed.includes(file.path) && !hasContent(file)).map(({ path }) => path);
   const installed = readLedger(context.paths)[part.name] ?? { files: [], units: {} };
   const states = await new Systemd(context.run).states(units.map(({ name }) => name));
 
-  const fingerprint = (inputs: readonly string[]): string =>
+  const fingerprint = (inputs: readonly string[], among: readonly HostFile[] = files): string =>
     inputs
-      .reduce((hash, input) => hash.update(files.find(({ path }) => path === input)?.content ?? input).update('\0'), createHash('sha256'))
+      .reduce((hash, input) => hash.update(among.find(({ path }) => path === input)?.content ?? input).update('\0'), createHash('sha256'))
       .digest('hex');
 
   const compare = (unit: Unit): UnitDifference => {
@@ -42,7 +46,9 @@ export async function differenceOf(part: Part, context: HookContext): Promise<Di
     const inputs = { restart: [pathOf(unit), ...restartOn], reload: reloadOn };
     const wanted = { restart: fingerprint(inputs.restart), reload: fingerprint(inputs.reload) };
     const due = (['restart', 'reload'] as const).find(
-      (kind) => installed.units[name]?.[kind] !== wanted[kind] || inputs[kind].some((input) => changed.includes(input)),
+      (kind) =>
+        ![wanted[kind], fingerprint(inputs[kind], asBefore)].includes(installed.units[name]?.[kind] ?? '') ||
+        inputs[kind].some((input) => outdated.includes(input)),
     );
     const state = /^WantedBy=/m.test(text) ? states.get(name) : undefined;
     const action = state === undefined ? null : state.isActive ? (due ?? null) : 'start';

@@ -1,8 +1,9 @@
 /** What every other part relies on: the folders, the current copy of Regent, the key file, and the files that settings name. */
-import { lstatSync, mkdirSync, rmSync, symlinkSync } from 'node:fs';
+import { globSync, lstatSync, mkdirSync, rmSync, symlinkSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { newKeyFile } from '../../../adapters/store/key-file.ts';
 import { needrestartOverride, removeNeedrestartOverride } from '../../../host/needrestart.ts';
+import { linkOldPaths } from '../../../host/versions/paths-0.8.0.ts';
 import type { Part } from '../part.ts';
 import { ensureLink, targetOf } from './engines/link.ts';
 
@@ -31,6 +32,7 @@ export const base: Part = {
     for (const folder of [paths.run, dirname(command)]) mkdirSync(folder, { recursive: true });
     const link = paths.runtime.sourceDir;
     const copy = join(paths.install, 'versions', deployment.version);
+    linkOldPaths(copy, globSync(join(paths.units, `regent-${deployment.name}-*.service`)));
     if (ensureLink(link, copy)) report(`switch to Regent ${deployment.version}`);
     if (lstatSync(command, { throwIfNoEntry: false }) === undefined) symlinkSync(join(link, 'regent'), command);
   },

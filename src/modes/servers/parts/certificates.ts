@@ -80,7 +80,7 @@ export const certificates: Part = {
 
   resources(context) {
     const { name } = context.deployment;
-    const { command } = regentProgram(context.paths.runtime, 'src/deploy/parts/renew-main.ts', [name]);
+    const { command } = regentProgram(context.paths.runtime, 'renew-certificates.ts', [name]);
     const Unit = { Description: `Certificate renewal of ${name}` };
     const Service = { Type: 'oneshot', ExecStart: commandLine(command) };
     return {

@@ -43,7 +43,7 @@ export const egress: Part = {
     const { name, version } = context.deployment;
     const path = join(context.paths.config, 'egress.json');
     const config: RouterConfig = { site: egressSite(context), etcd: infraEtcdAccess(context, 'calico') };
-    const program = regentProgram(context.paths.runtime, 'src/modes/servers/parts/egress-main.ts', [path], lowMemoryFlags);
+    const program = regentProgram(context.paths.runtime, 'egress-router.ts', [path], lowMemoryFlags);
     const text = serviceFile({ description: `Egress router of ${name}`, program, unit: { After: networkUnits(name) } });
     return {
       files: [{ path, content: JSON.stringify(config) }],

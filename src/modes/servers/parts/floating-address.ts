@@ -41,12 +41,7 @@ export const floatingAddress: Part = {
     );
     const watcher = serviceFile({
       description: `Gateway check of ${name}`,
-      program: regentProgram(
-        paths.runtime,
-        'src/modes/servers/parts/floating-address/watch-main.ts',
-        [faultFile(paths), address, ...gateways],
-        lowMemoryFlags,
-      ),
+      program: regentProgram(paths.runtime, 'watch-gateway.ts', [faultFile(paths), address, ...gateways], lowMemoryFlags),
       service: highPriority,
     });
     const config = join(paths.config, 'keepalived.conf');

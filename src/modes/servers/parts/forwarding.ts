@@ -5,6 +5,7 @@ import type { Placement, Unit } from '../part.ts';
 import { unitName, type HostPaths } from '../paths.ts';
 import { serviceFile } from '../unit-file.ts';
 import { meshDevice } from './mesh.ts';
+import { script } from './support.ts';
 
 const sysctl = '/proc/sys/net/ipv4/ip_forward';
 const markerName = 'forwarding-was-off';
@@ -23,10 +24,9 @@ export function restoreForwarding(paths: HostPaths): void {
 
 /** Restores forwarding on the cluster's links after the site's sysctl files have disabled it. The real Felix sets it only at its start. */
 export function forwardingUnit({ deployment: { name }, paths }: Placement): Unit {
-  const script = join(paths.runtime.sourceDir, 'src/modes/servers/parts/scripts/keep-forwarding.sh');
   const text = serviceFile({
     description: `IP forwarding of ${name}`,
-    program: { command: ['/bin/bash', script, meshDevice(name)] },
+    program: { command: script(paths, 'keep-forwarding', meshDevice(name)) },
     after: [unitName(name, 'firewall')],
   });
   return { name: unitName(name, 'forwarding'), text };

@@ -1,6 +1,6 @@
 /** Lets operator commands on one host, and the daemon, see the other hosts. systemd starts the service on demand. */
+import { regentProgram } from '../../../host/program.ts';
 import { hostServicePort } from '../host-service/mesh-channel.ts';
-import { hostServiceProgram } from '../host-service/ssh-channel.ts';
 import type { Part } from '../part.ts';
 import { unitName } from '../paths.ts';
 import { commandLine, unitFile } from '../unit-file.ts';
@@ -9,10 +9,10 @@ export const hostService: Part = {
   name: 'host-service',
   runsOn: () => true,
   needs: ({ host }) => ({ ports: [{ port: hostServicePort, protocol: 'tcp', address: host.meshAddress }] }),
-  resources({ deployment: { name, version }, host }) {
+  resources({ deployment: { name, version }, host, paths }) {
     const service = unitName(name, 'host-service');
     const socket = service.replace(/service$/, 'socket');
-    const { command, env = {} } = hostServiceProgram(name, 'socket');
+    const { command, env = {} } = regentProgram(paths.runtime, 'host-service.ts', [name, 'socket']);
     const Description = `Regent ${name}: status and logs for operator commands`;
     return {
       units: [

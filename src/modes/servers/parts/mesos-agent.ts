@@ -4,7 +4,7 @@ import { availableParallelism, totalmem } from 'node:os';
 import { join } from 'node:path';
 import { ownResolverFlag, containerizerFlags, hostCgroupVersion } from '../../../host/apache-mesos.ts';
 import { mesosAgentPort, mesosAgentProgram } from '../../../host/mesos.ts';
-import type { Program } from '../../../host/program.ts';
+import { binPath, type Program } from '../../../host/program.ts';
 import { installFile } from '../../../util/files.ts';
 import { isControlHost, type Host } from '../deployment.ts';
 import type { HostFile, Part, PartContext, Placement, Unit } from '../part.ts';
@@ -134,7 +134,7 @@ function installedAgent(context: PartContext, master: string, credentialFile: st
 }
 
 function cgroupCommand({ deployment, paths }: Placement, action: 'create' | 'destroy'): string {
-  const script = join(paths.runtime.sourceDir, 'src/deploy/parts/engines/containers-cgroup.sh');
+  const script = binPath(paths.runtime.sourceDir, 'containers-cgroup.sh');
   return commandLine(['/bin/sh', script, action, containersCgroup(deployment)]);
 }
 

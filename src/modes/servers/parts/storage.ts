@@ -93,7 +93,7 @@ export const storage: Part = {
     });
     const supervisor = serviceFile({
       description: `GlusterFS brick supervisor of ${name}`,
-      program: { command: ['/bin/bash', join(paths.runtime.sourceDir, 'src/host/keep-bricks.sh'), run, volume, enter] },
+      program: { command: script(paths, 'keep-bricks', run, volume, enter) },
       unit: { After: unitName(name, 'glusterd') },
     });
     return {

@@ -1,7 +1,7 @@
 /** Helpers that several parts use. */
 import { existsSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { MachineError, errorMessageOf } from '../../../domain/errors.ts';
+import { binPath } from '../../../host/program.ts';
 import { installFile } from '../../../util/files.ts';
 import { retry } from '../../../util/wait.ts';
 import { controlHosts, type Host, type Secrets } from '../deployment.ts';
@@ -23,12 +23,9 @@ export function secretOf(secrets: Secrets, name: string): string {
 export const pickSecrets = (secrets: Secrets, ...names: readonly string[]): Secrets =>
   Object.fromEntries(Object.entries(secrets).filter(([name]) => names.includes(name)));
 
-/**
- * Returns the command line of a file in `scripts`. It names the shim that all releases use, because a different path would restart the
- * unit on an upgrade, and again on a rollback.
- */
+/** Returns the command line of a Bash script in src/bin. */
 export function script({ runtime }: HostPaths, name: string, ...args: readonly string[]): readonly string[] {
-  return ['/bin/bash', join(runtime.sourceDir, 'src/deploy/parts/scripts', `${name}.sh`), ...args];
+  return ['/bin/bash', binPath(runtime.sourceDir, `${name}.sh`), ...args];
 }
 
 export const readIfPresent = (path: string): string => (existsSync(path) ? readFileSync(path, 'utf8') : '');

@@ -78,12 +78,7 @@ export class EgressNetwork implements AsyncDisposable {
   }
 
   startRouter(): void {
-    this.#router = this.#spawn(
-      this.host,
-      process.execPath,
-      source('modes/servers/parts/egress-main.ts'),
-      join(this.#folder, 'router.json'),
-    );
+    this.#router = this.#spawn(this.host, process.execPath, source('bin/egress-router.ts'), join(this.#folder, 'router.json'));
     this.#router.stdout.pipe(process.stderr, { end: false });
   }
 

@@ -12,7 +12,7 @@ import { until } from '../../../support/deadline.ts';
 import { skipUnless } from '../../../support/prerequisites.ts';
 
 const root = join(import.meta.dirname, '../../../..');
-export const embeddedBin = join(root, 'src/stand-ins/calico/bin');
+export const embeddedBin = join(root, 'src/bin/embedded-calico');
 const cacheBin = join(process.env['REGENT_CACHE'] ?? join(root, '.cache'), 'bin');
 export const etcdProgram = join(cacheBin, 'etcd');
 

@@ -16,7 +16,7 @@ import { within } from '../../../support/deadline.ts';
 import { allHosts, awaitConnections, eventually, type ShareHosts } from './cases.ts';
 
 export const storageSource: string = join(import.meta.dirname, '../../../../src/storage');
-const scripts = join(storageSource, '../modes/servers/parts/scripts');
+const scripts = join(storageSource, '../bin');
 
 export const addressOf = (host: number): string => `10.9.9.${host + 1}`;
 

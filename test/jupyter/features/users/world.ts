@@ -33,7 +33,7 @@ import { TestEtcd } from '../../../contract/servers.ts';
 import { Client, pathOf } from './client.ts';
 import { clientId, clientSecret, type MockProvider } from './providers.ts';
 
-const main = join(import.meta.dirname, '../../../../src/cli/main.ts');
+const main = join(import.meta.dirname, '../../../../src/bin/regent.ts');
 const name = 'team';
 
 export class World {

@@ -76,7 +76,7 @@ test('paths that contain spaces, quotes and shell commands reach the services un
     assert.deepEqual(output, [
       [
         join(home, '.cache/compile'),
-        join(home, 'src/gateway/main.ts'),
+        join(home, 'src/bin/gateway.ts'),
         '--name=regent',
         '--etcd=http://a:1,http://b:1',
         '--signer=KEY',
@@ -90,7 +90,7 @@ test('paths that contain spaces, quotes and shell commands reach the services un
         '--no-opt',
         '--no-maglev',
         '--max-old-space-size=256',
-        join(home, 'src/cli/main.ts'),
+        join(home, 'src/bin/regent.ts'),
         'run',
         '--config',
         '/run/regent/regent/regent.yaml',

@@ -20,7 +20,7 @@ test('a service does not inherit a restrictive umask', () => {
 });
 
 test('the command line does not inherit a restrictive umask', () => {
-  const code = `await import(${JSON.stringify(join(root, 'src/cli/main.ts'))}); console.log(process.umask().toString(8))`;
+  const code = `await import(${JSON.stringify(join(root, 'src/cli/command-line.ts'))}); console.log(process.umask().toString(8))`;
   const output = execFileSync('sh', ['-c', 'umask 077; exec "$0" --input-type=module -e "$1" -- --version', process.execPath, code], {
     encoding: 'utf8',
     cwd: root,

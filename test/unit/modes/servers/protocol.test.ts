@@ -9,7 +9,6 @@ import { localAddresses } from '../../../../src/adapters/local-addresses.ts';
 import type { Deployer } from '../../../../src/modes/servers/host/deployer.ts';
 import { serveRequest } from '../../../../src/modes/servers/host-service/operations.ts';
 import { askHost, callsOver, HostCall, serveCalls, writeMessage } from '../../../../src/modes/servers/protocol.ts';
-import { hostServiceProgram } from '../../../../src/modes/servers/host-service/ssh-channel.ts';
 import { hostPaths } from '../../../../src/modes/servers/paths.ts';
 
 const signal = new AbortController().signal;
@@ -23,14 +22,6 @@ async function replyTo(request: string): Promise<string> {
   await served;
   return String(reply);
 }
-
-test('a client starts the host service at its released path', () => {
-  assert.deepEqual(hostServiceProgram('lab', 'stdio').command.slice(-3), [
-    '/opt/regent-lab/current/src/cli/host-service/main.ts',
-    'lab',
-    'stdio',
-  ]);
-});
 
 test('a client sends the released requests, and reads the released replies', async () => {
   for (const operation of ['report', 'addresses', 'inventory', 'verify', 'agents', 'token', 'api'] as const) {

@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { describe, test } from 'node:test';
 import { config, environment } from './calls.ts';
 
-const bin = join(import.meta.dirname, '../../../../src/stand-ins/calico/bin');
+const bin = join(import.meta.dirname, '../../../../src/bin/embedded-calico');
 const timeoutMs = 10_000;
 
 interface Ended {

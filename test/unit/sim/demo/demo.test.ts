@@ -185,7 +185,7 @@ test('speed 0 stops the virtual clock, and all viewers are notified', async ({ s
 });
 
 test('Ctrl-C stops a demo with exit code 0 and nothing on stderr', async () => {
-  const main = join(import.meta.dirname, '../../../../src/cli/main.ts');
+  const main = join(import.meta.dirname, '../../../../src/bin/regent.ts');
   const child = spawn(process.execPath, [main, 'demo', '--json'], {
     stdio: ['ignore', 'pipe', 'pipe'],
     env: { PATH: process.env['PATH'] },
@@ -200,7 +200,7 @@ test('Ctrl-C stops a demo with exit code 0 and nothing on stderr', async () => {
 });
 
 test('a demo keeps running after its stderr is closed', async () => {
-  const main = join(import.meta.dirname, '../../../../src/cli/main.ts');
+  const main = join(import.meta.dirname, '../../../../src/bin/regent.ts');
   const child = spawn(process.execPath, [main, 'demo'], { stdio: ['ignore', 'pipe', 'pipe'], env: { PATH: process.env['PATH'] } });
   child.stderr.destroy();
   await once(createInterface(child.stdout), 'line');
@@ -210,7 +210,7 @@ test('a demo keeps running after its stderr is closed', async () => {
 });
 
 test('an invalid speed or node count exits with code 2', async () => {
-  const { main } = await import('../../../../src/cli/main.ts');
+  const { main } = await import('../../../../src/cli/command-line.ts');
   assert.equal(await main(['demo', '--speed', '3']), 2);
   assert.equal(await main(['demo', '--nodes', '2']), 2);
 });

@@ -1,7 +1,7 @@
-/** The host service: `main.ts NAME stdio` serves one request over SSH, and `main.ts NAME socket` serves the socket that systemd passes. */
+/** `host-service.ts NAME stdio` serves one request over SSH, and `host-service.ts NAME socket` the socket that systemd passes. */
 import { duplexPair, type Duplex } from 'node:stream';
-import { hostPaths } from '../paths.ts';
-import { serveRequest } from './operations.ts';
+import { hostPaths } from '../modes/servers/paths.ts';
+import { serveRequest } from '../modes/servers/host-service/operations.ts';
 
 /** The first socket that systemd passes (sd_listen_fds(3)). */
 const firstPassedDescriptor = 3;
@@ -20,7 +20,7 @@ if (transport === 'stdio') {
   process.stdout.write('', exit);
 } else {
   const { createServer } = await import('node:tls');
-  const { hostIdentity, isHostCertificate } = await import('./mesh-channel.ts');
+  const { hostIdentity, isHostCertificate } = await import('../modes/servers/host-service/mesh-channel.ts');
   const options = { requestCert: true, handshakeTimeout: 20_000, noDelay: true, keepAlive: true, keepAliveInitialDelay: 10_000 };
   const server = createServer(options, (socket) => {
     if (isHostCertificate(socket.getPeerCertificate())) void serveRequest(name, socket);

@@ -1,11 +1,11 @@
-/** `watch-main.ts FAULT_FILE FLOATING_ADDRESS OWN_GATEWAY PEER_GATEWAY…`: tells keepalived whether this host may hold the address. */
+/** `watch-gateway.ts FAULT_FILE FLOATING_ADDRESS OWN_GATEWAY PEER_GATEWAY…`: tells keepalived whether this host may hold the address. */
 import { existsSync, readFileSync } from 'node:fs';
 import { networkInterfaces } from 'node:os';
 import { setTimeout as delay } from 'node:timers/promises';
-import { restartIfCompiled } from '../../../../util/compile-cache.ts';
-import { replaceFile } from '../../../../util/files.ts';
-import { compareWithPeers, nextEligibility } from './eligibility.ts';
-import { probeReadiness, probeRoute } from './probe.ts';
+import { restartIfCompiled } from '../util/compile-cache.ts';
+import { replaceFile } from '../util/files.ts';
+import { compareWithPeers, nextEligibility } from '../modes/servers/parts/floating-address/eligibility.ts';
+import { probeReadiness, probeRoute } from '../modes/servers/parts/floating-address/probe.ts';
 
 restartIfCompiled();
 

@@ -1,8 +1,8 @@
-/** A server's egress router: `egress-main.ts CONFIG`. */
+/** A server's egress router: `egress-router.ts CONFIG`. */
 import { readFileSync } from 'node:fs';
-import { createEtcdJsonClient } from '../../../adapters/clients/etcd-json.ts';
-import { followEgressPolicy } from '../../../adapters/egress/router/service.ts';
-import type { RouterConfig } from './egress.ts';
+import { createEtcdJsonClient } from '../adapters/clients/etcd-json.ts';
+import { followEgressPolicy } from '../adapters/egress/router/service.ts';
+import type { RouterConfig } from '../modes/servers/parts/egress.ts';
 
 const { site, etcd } = JSON.parse(readFileSync(process.argv[2] ?? '', 'utf8')) as RouterConfig;
 

@@ -3,28 +3,28 @@
  *
  * It calls the functions of `up`, under the same lock, so that the desired state has one definition.
  */
-import { collectCalico } from '../../adapters/calico/collector.ts';
-import { createEtcdJsonClient } from '../../adapters/clients/etcd-json.ts';
-import { endpointUse } from '../../adapters/calico/endpoint-use.ts';
-import { startCalicoRepair } from '../../adapters/calico/repair.ts';
-import { createDockerEngine } from '../../adapters/docker/engine.ts';
-import { type RegentEvent } from '../../domain/events/catalog.ts';
-import { restartIfCompiled } from '../../util/compile-cache.ts';
-import { agentLinks } from './agents/agent-links.ts';
-import { watchPendingChange } from './apply/watch.ts';
-import { completeCalico } from './control-plane/control-plane.ts';
-import { readDescription } from './description.ts';
-import { scheduleInfraEtcdSnapshots } from './control-plane/infra-etcd-snapshot.ts';
-import { certifiedInfraEtcdOf } from './control-plane/infra-etcd.ts';
-import { startDiskGuard } from './upkeep/disk-guard.ts';
-import { keepEtcdPrioritized } from './host/cpu-priority.ts';
-import { journalOf } from './host/journal.ts';
-import { startHostReconciler } from './upkeep/host-reconciler.ts';
-import { startRouteReconciler } from './network/routes.ts';
-import { followEgressPolicy } from '../../adapters/egress/router/service.ts';
-import { keepReserve } from './share/reserve.ts';
-import { shareOf } from './share/share.ts';
-import { egressSite } from './upkeep/egress-site.ts';
+import { collectCalico } from '../adapters/calico/collector.ts';
+import { createEtcdJsonClient } from '../adapters/clients/etcd-json.ts';
+import { endpointUse } from '../adapters/calico/endpoint-use.ts';
+import { startCalicoRepair } from '../adapters/calico/repair.ts';
+import { createDockerEngine } from '../adapters/docker/engine.ts';
+import { type RegentEvent } from '../domain/events/catalog.ts';
+import { restartIfCompiled } from '../util/compile-cache.ts';
+import { agentLinks } from '../modes/local/agents/agent-links.ts';
+import { watchPendingChange } from '../modes/local/apply/watch.ts';
+import { completeCalico } from '../modes/local/control-plane/control-plane.ts';
+import { readDescription } from '../modes/local/description.ts';
+import { scheduleInfraEtcdSnapshots } from '../modes/local/control-plane/infra-etcd-snapshot.ts';
+import { certifiedInfraEtcdOf } from '../modes/local/control-plane/infra-etcd.ts';
+import { startDiskGuard } from '../modes/local/upkeep/disk-guard.ts';
+import { keepEtcdPrioritized } from '../modes/local/host/cpu-priority.ts';
+import { journalOf } from '../modes/local/host/journal.ts';
+import { startHostReconciler } from '../modes/local/upkeep/host-reconciler.ts';
+import { startRouteReconciler } from '../modes/local/network/routes.ts';
+import { followEgressPolicy } from '../adapters/egress/router/service.ts';
+import { keepReserve } from '../modes/local/share/reserve.ts';
+import { shareOf } from '../modes/local/share/share.ts';
+import { egressSite } from '../modes/local/upkeep/egress-site.ts';
 
 restartIfCompiled();
 

@@ -1,9 +1,9 @@
-/** main.ts NAME: finishes the cluster's pending changes, and saves their outcome. Later releases run it by this path. */
+/** `finish-change.ts NAME`: finishes the cluster's pending changes, and saves their outcome. */
 import { setTimeout as delay } from 'node:timers/promises';
-import { hasCode } from '../../../api/errors.ts';
-import { createOutput, describeError } from '../../../util/output.ts';
-import { settlePendingChange } from './pending-change.ts';
-import { resumeRestart } from './resume-restart.ts';
+import { hasCode } from '../api/errors.ts';
+import { createOutput, describeError } from '../util/output.ts';
+import { settlePendingChange } from '../modes/local/apply/pending-change.ts';
+import { resumeRestart } from '../modes/local/apply/resume-restart.ts';
 
 const [, , name = ''] = process.argv;
 const output = createOutput({ json: false, quiet: true, redraw: false });

@@ -2,9 +2,7 @@
 import { Command, CommanderError } from 'commander';
 import { UsageError } from '../domain/errors.ts';
 import { version, withCommandName } from '../util/installation.ts';
-import { bypassProxy } from '../util/program-environment.ts';
 import { pathOf, withSubcommandFirst } from './command-tree.ts';
-import { leave } from './leave.ts';
 import { describeError, errorDocument, exitStatusOf, printable } from '../util/output.ts';
 import { createAct } from './program/action.ts';
 import { addDevelopmentCommands } from './program/development.ts';
@@ -73,19 +71,4 @@ export async function main(argv: readonly string[]): Promise<number> {
     process.stderr.write(printable(withCommandName(describeError(error))));
     return exitStatusOf(error);
   }
-}
-
-if (import.meta.main) {
-  bypassProxy();
-  // A reader that closes the pipe early (`| head`) is not an error.
-  process.stdout.on('error', (error: NodeJS.ErrnoException) => {
-    if (error.code === 'EPIPE') process.exit(0);
-    process.stderr.write(`regent: cannot write to stdout: ${error.message}\n`);
-    process.exit(1);
-  });
-  // If the reader of stderr has exited, continue: the exit status still reports the outcome.
-  process.stderr.on('error', (error: NodeJS.ErrnoException) => {
-    if (error.code !== 'EPIPE') process.exit(1);
-  });
-  await leave(await main(process.argv.slice(2)));
 }

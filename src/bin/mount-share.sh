@@ -9,6 +9,7 @@
 set -eu
 action=$1 storage=$2 share=$2/share
 shift 2
+helpers=$(dirname "$(readlink -f "$0")")/../storage
 
 # Reads the mount table, because any access to a dead client's mount fails or blocks.
 is_mounted() { grep -qF " $1 " /proc/self/mountinfo; }
@@ -25,7 +26,7 @@ mount_member_data() {
     mkdir "$storage/etcd-members"
   fi
   mount -o remount,ro,nosuid,nodev "$storage"
-  sh "${BASH_SOURCE[0]%/*}/../../../../storage/mount-member-data.sh" "${storage%/*}/etcd-members" "$storage"
+  sh "$helpers/mount-member-data.sh" "${storage%/*}/etcd-members" "$storage"
 }
 
 case $action in
@@ -44,7 +45,7 @@ case $action in
   gluster)
     await_unmount "$share" &
     # The command's first word enters GlusterFS' mount namespace.
-    "$1" bash "${BASH_SOURCE[0]%/*}/../../../../storage/gluster_guards/start-relayed-client.sh" "${SERVERS:?}" "$share" "${@:2}" &
+    "$1" bash "$helpers/gluster_guards/start-relayed-client.sh" "${SERVERS:?}" "$share" "${@:2}" &
     wait -n
     ;;
   bind)

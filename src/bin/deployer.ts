@@ -1,11 +1,11 @@
 /** The deployer's process. It lives as long as the workstation's SSH session. */
 import { flushCompileCache } from 'node:module';
-import { bypassProxy } from '../../../util/program-environment.ts';
-import { parts } from '../parts.ts';
-import type { HostPaths } from '../paths.ts';
-import { serveCalls, writeMessage } from '../protocol.ts';
-import { runProgram } from '../run-program.ts';
-import { Deployer } from './deployer.ts';
+import { bypassProxy } from '../util/program-environment.ts';
+import { parts } from '../modes/servers/parts.ts';
+import type { HostPaths } from '../modes/servers/paths.ts';
+import { serveCalls, writeMessage } from '../modes/servers/protocol.ts';
+import { runProgram } from '../modes/servers/run-program.ts';
+import { Deployer } from '../modes/servers/host/deployer.ts';
 
 process.umask(0o022);
 bypassProxy();

@@ -1,0 +1,2 @@
+/** The gateway. */
+import '../gateway/main.ts';

@@ -1,0 +1,2 @@
+/** The embedded Mesos agent. */
+import '../stand-ins/mesos/agent.ts';

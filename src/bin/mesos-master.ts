@@ -1,0 +1,2 @@
+/** The embedded Mesos master. */
+import '../stand-ins/mesos/master.ts';

@@ -1,2 +1,0 @@
-/** Stored service definitions execute this path. */
-import '../../modes/servers/parts/renew-main.ts';

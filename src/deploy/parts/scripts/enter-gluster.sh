@@ -1,3 +1,0 @@
-#!/bin/bash
-# Stored units execute this path.
-exec /bin/bash "${0%/*}/../../../modes/servers/parts/scripts/enter-gluster.sh" "$@"
