@@ -92,7 +92,7 @@ const stateLines = (): readonly string[] =>
 
 function metricLines(): readonly string[] {
   const documented: readonly string[] = readAll('docs/alerts.yml', 'docs/{guides,operations,reference}/*.md').match(/\bregent_\w+/g) ?? [];
-  const served = readAll('src/{daemon,gateway,targets}/**/*.ts').matchAll(/\.(?:gauge|counter|histogram)\(\s*'(regent_\w+)'/g);
+  const served = readAll('src/{daemon,gateway,modes,operations}/**/*.ts').matchAll(/\.(?:gauge|counter|histogram)\(\s*'(regent_\w+)'/g);
   return [...served].flatMap(([, name = '']) => (documented.includes(name) ? `metric ${name}` : []));
 }
 
