@@ -11,8 +11,8 @@ import type { CommandResult } from '../../src/util/process.ts';
 export const sharedFolders = 'actors,adapters,api,daemon,inspector,machines';
 
 /** The text after `./regent`, with `${…}` for its variable parts. */
-export function suggestionsIn(folders: string): readonly string[] {
-  const lines = globSync(`src/{${folders}}{.ts,/**/*.ts}`, { cwd: installationRoot })
+export function suggestionsIn(folders: string, exclude: readonly string[] = []): readonly string[] {
+  const lines = globSync(`src/{${folders}}{.ts,/**/*.ts}`, { cwd: installationRoot, exclude })
     .flatMap((file) => readFileSync(join(installationRoot, file), 'utf8').split('\n'))
     .filter((line) => !/^\s*(\/?\*|\/\/)/.test(line));
   const found = lines.flatMap((line) => [...line.matchAll(/`\.\/regent ([^`\\']+)\\?`|\bhint\('([^']+)'/g)]);
@@ -26,6 +26,9 @@ const foldersOf = {
   deploy: `${everyMode},domain/monitoring/host-health,modes/servers`,
   run: `${everyMode},modes/external`,
 };
+
+/** These choose their suggestions by the mode. */
+const dependsOnMode = ['src/operations/{api-cluster.ts,backup,ssh,status,verify}'];
 
 /** These create, damage, remove or re-key a cluster, move its containers, or run for long. Each has its own cluster tests. */
 const notRun = /^(up|down|rig|run|gateway|service|image|(un)?deploy|restore|rotate|drain|chaos|verify|inspect|apply --image)\b/;
@@ -49,7 +52,7 @@ export async function runSuggestions({ mode, selection, agent, run }: Subject): 
   let printed = '';
   const stream = { write: (text: string) => (printed = text) };
   const output = await selectedOutput(createOutput({ json: false, quiet: true, redraw: false }, stream, stream), selection, {});
-  const commands = suggestionsIn(foldersOf[mode])
+  const commands = suggestionsIn(foldersOf[mode], dependsOnMode)
     .filter((suggestion) => !notRun.test(suggestion) && !needsFeature.test(suggestion))
     // Only a cluster that has a Docker engine suggests its log.
     .filter((suggestion) => suggestion !== 'logs docker' || process.env['REGENT_TEST_MESOS'] === undefined)
