@@ -8,7 +8,6 @@ import { machineJson } from '#inspector/chart/machine-json.ts';
 import { svgOf } from '#inspector/chart/svg.ts';
 import { definitionOf } from '#inspector/definition.ts';
 import type { MachineDefinition, StateDefinition } from '#inspector/feed-format.ts';
-import { releasedKeys, releasedPath, type ShownChart } from '../src/domain/monitoring/released-names.ts';
 
 const machinesFolder = resolve(import.meta.dirname, '../src/machines');
 export const statechartsFolder = resolve(import.meta.dirname, '../statecharts');
@@ -48,14 +47,13 @@ export async function allMachines(): Promise<{ name: string; file: string; machi
 }
 
 /** A table of each state's label and advice, as the inspector and `regent status` show them. */
-function labelTable({ machineId, root }: MachineDefinition): string {
+function labelTable({ root }: MachineDefinition): string {
   const rows: string[] = [];
   const unlabelled: string[] = [];
   const walk = (state: StateDefinition, path: string): void => {
     if (state.words !== undefined) {
       const { name, waitsFor = '', operator = '' } = state.words;
-      const shown = machineId in releasedKeys ? releasedPath(machineId as ShownChart, path) : path;
-      rows.push(`| \`${path}\`${shown === path ? '' : ` (\`${shown}\`)`} | ${name} | ${waitsFor} | ${operator} |`);
+      rows.push(`| \`${path}\` | ${name} | ${waitsFor} | ${operator} |`);
     } else if (path !== '') unlabelled.push(`\`${path}\``);
     for (const child of state.states) walk(child, path === '' ? child.key : `${path}.${child.key}`);
   };
@@ -79,7 +77,7 @@ Dashed arrows are delayed transitions, dotted ones are eventless, and dash-dotte
 parallel regions. An arrow joins two children of the same state, and its label names a source or target that lies deeper, as in
 \`source: event → target\`. Targetless transitions, and those to an ancestor or another region, are listed in their state's box.
 
-A path in parentheses is the released name under which \`status\` and the API show that state.
+\`status\`, the API and the inspector show a state by the path that these tables list.
 `;
 
 function isMachine(value: unknown): value is AnyStateMachine {

@@ -6,6 +6,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { MachineError, RegentError, errorMessageOf } from '../domain/errors.ts';
 import type { OperatorCommand } from '../domain/changes/operator-commands.ts';
 import type { ClusterStatus } from '../domain/monitoring/status.ts';
+import { withTags, type ClusterTag } from '../domain/monitoring/tags.ts';
 import { http } from '../util/http.ts';
 import { decodeError, hasCode, unknownOutcome, unsupportedByDaemon } from './errors.ts';
 import { tunnelProtocol, type AnyRoute, type Route, type StreamRoute, type TunnelRoute } from './route.ts';
@@ -84,7 +85,7 @@ export class ApiClient {
   async status(deadline: Deadline = {}): Promise<ClusterStatus> {
     const status = await this.call(getStatus, undefined, deadline);
     if (!Array.isArray(status?.decisions)) throw this.#explain(new Error('the response is not the status of a cluster'));
-    return status;
+    return { ...withTags('cluster', status), containers: status.containers.map((container) => withTags('container', container)) };
   }
 
   /**
@@ -92,8 +93,8 @@ export class ApiClient {
    * @throws {RegentError} `REGENT_NOT_NOW` if the daemon's state does not allow the command
    */
   async order(order: OperatorCommand): Promise<void> {
-    const { state, isTaken } = await this.call(sendOrder, order);
-    if (!isTaken && !(this.followsFailover && isInEffect(order, state)))
+    const { state, tags, isTaken } = withTags('cluster', await this.call(sendOrder, order));
+    if (!isTaken && !(this.followsFailover && isInEffect(order, tags)))
       throw new RegentError('REGENT_NOT_NOW', `the daemon cannot do that while its state is ${state}`, { next: 'Run `./regent status`.' });
   }
 
@@ -176,8 +177,9 @@ export class ApiClient {
 const isDestructive = ({ type }: OperatorCommand): boolean => type === 'etcd.restore' || type === 'etcd.recover';
 
 /** Whether a refused pause or resume is already in effect: the previous daemon may have stored it without confirming it. */
-const isInEffect = ({ type }: OperatorCommand, state: string): boolean =>
-  (type === 'cluster.pause' && /^paused\.(holding|recording)/.test(state)) || (type === 'cluster.resume' && state.startsWith('serving'));
+const isInEffect = ({ type }: OperatorCommand, tags: readonly ClusterTag[]): boolean =>
+  (type === 'cluster.pause' && tags.includes('paused') && !tags.includes('resuming')) ||
+  (type === 'cluster.resume' && tags.includes('managing'));
 
 function send(socket: Duplex, route: AnyRoute, input: unknown, signal: AbortSignal | undefined): Promise<IncomingMessage> {
   const { method, kind } = route;

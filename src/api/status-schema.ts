@@ -5,6 +5,7 @@ import type { QuorumLoss } from '../domain/etcd/quorum-advice.ts';
 import type { EtcdRestore, Snapshot } from '../domain/etcd/snapshots.ts';
 import type { Standby } from '../domain/monitoring/standby.ts';
 import type { ClusterStatus, ContainerStatus, EventLogEntry } from '../domain/monitoring/status.ts';
+import type { ClusterTag, ContainerTag } from '../domain/monitoring/tags.ts';
 import { backupStatus } from './routes/backups.ts';
 import { jobsStatus } from './routes/jobs.ts';
 import { appliedSchema, rolloutSchema } from './routes/rollout.ts';
@@ -12,6 +13,11 @@ import * as s from './schema.ts';
 
 const timestamp = s.number('Milliseconds since the epoch');
 const messages = (description: string): s.Schema<readonly string[]> => s.described(s.array(s.string()), description);
+
+export const clusterTags = s.described(
+  s.array(s.raw<ClusterTag>(s.string().json)),
+  'Tags of the active states, such as paused, subscribed and quorumLost',
+);
 
 const snapshotSchema = s.object<Snapshot>({
   file: s.string(),
@@ -26,6 +32,7 @@ const containerSchema = s.object<ContainerStatus>({
   name: s.nullable(s.string('Hostname; NAME-0 is the leader')),
   taskId: s.string(),
   state: s.string(),
+  tags: s.described(s.array(s.raw<ContainerTag>(s.string().json)), 'Tags of the active states; member marks a voter in service'),
   agent: s.nullable(s.string()),
   address: s.nullable(s.string()),
   containerId: s.nullable(s.string()),
@@ -55,6 +62,7 @@ export const statusSchema = s.object<ClusterStatus>({
   name: s.string(),
   size: s.integer('Desired number of containers'),
   state: s.string('State path of the cluster statechart'),
+  tags: clusterTags,
   whole: s.boolean('Whether the cluster is healthy'),
   url: s.optional(s.string("JupyterLab's URL, without the token")),
   isLocal: s.optional(s.boolean('Whether this is a local cluster')),

@@ -131,7 +131,7 @@ function jobLines({ jobs }: ClusterStatus): readonly string[] {
 function healthOf({ status, processes, problems }: StatusReport): string {
   if (processes.some(({ role, pid }) => role === 'gateway' && pid === null)) return 'unavailable';
   if (isQuorumLost(status)) return 'unavailable';
-  if (status.state.startsWith('paused')) return 'paused';
+  if (status.tags.includes('paused')) return 'paused';
   if (!status.whole) return status.exposure.container === null ? 'unavailable' : 'degraded';
   return problems.length + warningsOf(status).length === 0 ? 'healthy' : 'serving, with problems';
 }

@@ -33,14 +33,16 @@ export function statusOf(daemon: DaemonContext): ClusterStatus {
     name: facts.name,
     size: facts.size,
     state: facts.state,
+    tags: facts.tags,
     whole: facts.whole,
     url: labUrl(daemon.settings),
     frameworkId: facts.frameworkId,
     leader: facts.leader?.taskId ?? null,
-    containers: containers.map(({ name, taskId, state, agentId, address, containerId, etcd, sinceMs, kernels }) => ({
+    containers: containers.map(({ name, taskId, state, tags, agentId, address, containerId, etcd, sinceMs, kernels }) => ({
       name,
       taskId,
       state,
+      tags,
       agent: agentId === null ? null : (facts.agents[agentId]?.hostname ?? agentId),
       address,
       containerId,

@@ -8,8 +8,9 @@ import { admissionWaits, folderProblems } from '../domain/containers/share-marke
 import { nameAt, nameOf } from '../domain/containers/naming.ts';
 import type { StoredCommands } from '../domain/changes/operator-commands.ts';
 import type { PlacementOffer } from '../domain/mesos/placement.ts';
-import { releasedState } from '../domain/monitoring/released-names.ts';
+import type { ClusterTag, ContainerTag, MesosSessionTag } from '../domain/monitoring/tags.ts';
 import type { clusterMachine } from '../machines/cluster/cluster.machine.ts';
+import { leafPaths } from '#inspector/web/model/values.ts';
 import type { Clock } from '#inspector/clock.ts';
 import { withDisplayNames } from './display-names.ts';
 import type { AgentFacts, ClusterFacts, ContainerFacts, EtcdFacts, GatewayFacts } from './facts.ts';
@@ -61,7 +62,7 @@ export function createClusterFacts({
   };
 
   return (snapshot, events = []) => {
-    const { value, context, children } = snapshot;
+    const { context, children } = snapshot;
     const statuses = statusesOf(snapshot);
     for (const { agentId, hostname } of [...context.heldOffers, ...events.flatMap(offersIn)]) noteAgent(agentId, hostname);
     const reports = Object.values(context.reports);
@@ -73,7 +74,7 @@ export function createClusterFacts({
       const { slot, taskId, phase, agentId, address, containerId, replaces } = report;
       const child = children[`container-${slot}`] as ContainerActor | undefined;
       const inner = child?.getSnapshot();
-      const state = releasedState('container', inner?.value);
+      const { state, tags } = stateOf<ContainerTag>(inner);
       const known = since.get(taskId);
       const sinceMs = known?.state === state ? known.sinceMs : clock.now();
       if (known?.state !== state) since.set(taskId, { state, sinceMs });
@@ -84,6 +85,7 @@ export function createClusterFacts({
         name: nameOf(context.name, context.names, taskId),
         phase,
         state,
+        tags,
         words: wordsIn(inner)[0] ?? { name: phase, tone: 'idle' },
         sinceMs,
         agentId,
@@ -132,7 +134,7 @@ export function createClusterFacts({
       name: context.name,
       size: context.size,
       ...(context.listed.length > 0 && { voters: context.listed.filter(({ isLearner }) => !isLearner).length }),
-      state: releasedState('cluster', value),
+      ...stateOf<ClusterTag>(snapshot),
       whole: isOperational && !isEtcdFull,
       frameworkId: context.frameworkId,
       names: context.names,
@@ -168,6 +170,11 @@ export function createClusterFacts({
     previous = withDisplayNames(facts, { ...previous?.displayNames, ...inherited }, context.published);
     return previous;
   };
+}
+
+/** The paths of a statechart's active leaf states, and their tags. Both are empty if it does not run. */
+export function stateOf<Tag extends string>(snapshot: { readonly value: unknown; readonly tags: ReadonlySet<string> } | undefined) {
+  return { state: leafPaths(snapshot?.value).join('; '), tags: [...(snapshot?.tags ?? [])].toSorted() as Tag[] };
 }
 
 function distrustedIn(launchFailures: LaunchFailuresByAgent, agentId: string): Pick<AgentFacts, 'distrusted'> {
@@ -218,7 +225,7 @@ export function statusesOf({ children }: Pick<ClusterSnapshot, 'children'>): rea
 function mastersOf({ children }: ClusterSnapshot, addresses: readonly string[]): ClusterFacts['masters'] {
   const session = children.mesosSession?.getSnapshot();
   return {
-    state: releasedState('mesosSession', session?.value),
+    ...stateOf<MesosSessionTag>(session),
     addresses,
     // The master that accepted the subscription is the leader, because the others redirect to it.
     leading: session?.hasTag('subscribed') === true ? session.context.master : null,

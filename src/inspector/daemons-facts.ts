@@ -1,6 +1,6 @@
 /** The facts of a cluster that has several daemons, of which one is active. */
-import { releasedState } from '../domain/monitoring/released-names.ts';
-import { createClusterFacts, type ClusterFactsOptions, type ClusterSnapshot } from './cluster-facts.ts';
+import type { ClusterTag } from '../domain/monitoring/tags.ts';
+import { createClusterFacts, stateOf, type ClusterFactsOptions, type ClusterSnapshot } from './cluster-facts.ts';
 import type { ClusterFacts } from './facts.ts';
 
 /** A daemon's cluster statechart. */
@@ -35,7 +35,7 @@ export function createDaemonsFacts(options: Omit<ClusterFactsOptions, 'daemon'>)
               ...facts,
               // Gateway probes stay current even while no daemon is active.
               ...(options.gateways !== undefined && { gateways: options.gateways() }),
-              ...(leading === undefined && { state: releasedState('cluster', running.at(-1)?.[1]().getSnapshot().value) }),
+              ...(leading === undefined && stateOf<ClusterTag>(running.at(-1)?.[1]().getSnapshot())),
               whole: facts.whole && leading !== undefined,
               daemons: running.map(([id]) => ({ id, pid: null, leads: id === leading?.[0] })),
             };

@@ -2,6 +2,7 @@ import type { StateWords } from '#inspector/state-words.ts';
 import type { Millis, SessionId } from '#inspector/feed-format.ts';
 import type { HostnamesByTask } from '../domain/containers/container-labels.ts';
 import type { Failover } from '../domain/monitoring/failovers.ts';
+import type { ClusterTag, ContainerTag, MesosSessionTag } from '../domain/monitoring/tags.ts';
 
 /** Casts the untyped facts of a feed that Regent produced. */
 export function clusterIn({ facts }: { readonly facts: object | null }): ClusterFacts | null {
@@ -22,6 +23,7 @@ export interface ClusterFacts {
   readonly voters?: number;
   /** State path of the cluster's statechart. */
   readonly state: string;
+  readonly tags: readonly ClusterTag[];
   readonly whole: boolean;
   /** Present if etcd's full quota is the only reason why `whole` is false. */
   readonly isOnlyEtcdFull?: boolean;
@@ -40,6 +42,7 @@ export interface ClusterFacts {
   /** The Mesos session's state path, the configured master addresses, the leading master and, while connected, all discovered masters. */
   readonly masters: {
     readonly state: string;
+    readonly tags: readonly MesosSessionTag[];
     readonly addresses: readonly string[];
     readonly leading: string | null;
     readonly known?: readonly string[];
@@ -77,6 +80,7 @@ export interface ContainerFacts {
   readonly phase: string;
   /** State path of its statechart. */
   readonly state: string;
+  readonly tags: readonly ContainerTag[];
   /** The labels of that state. Absent in recordings of earlier releases. */
   readonly words?: StateWords;
   readonly sinceMs: Millis;

@@ -2,16 +2,12 @@
 import { clusterIn, type ClusterFacts } from './facts.ts';
 
 /** Whether the daemon is subscribed to the Mesos master and receives its heartbeats. */
-export function isHeard({ masters }: ClusterFacts): boolean {
-  const path = masters.state.split('.');
-  // `hearing` is the healthy child state of `subscribed`. A path that ends in `subscribed` is healthy too.
-  return path.includes('subscribed') && ['subscribed', 'hearing'].includes(path.at(-1) ?? '');
-}
+export const isHeard = ({ masters }: ClusterFacts): boolean => masters.tags.includes('receivingHeartbeats');
 
 /** Whether a daemon is active. Without one, the facts are stale and nothing is repaired. */
-export function hasDaemon({ daemons, state }: ClusterFacts): boolean {
+export function hasDaemon({ daemons, tags }: ClusterFacts): boolean {
   // A daemon that loads the stored state already holds the lease.
-  return daemons.some(({ leads }) => leads || state.startsWith('loading'));
+  return daemons.some(({ leads }) => leads || tags.includes('loading'));
 }
 
 export function isHealthy(facts: ClusterFacts): boolean {

@@ -39,10 +39,10 @@ export async function takeSnapshot(api: ApiClient, countdown: Countdown): Promis
 }
 
 /** Takes snapshots until two have the same revision, because writes cannot be blocked on hosts that Regent does not manage. */
-export async function saveKeys(api: ApiClient, { state, leader, containers }: ClusterStatus): Promise<Snapshot | null> {
-  if (state.startsWith('paused.')) throw new Error('the cluster is paused');
+export async function saveKeys(api: ApiClient, { tags, leader, containers }: ClusterStatus): Promise<Snapshot | null> {
+  if (tags.includes('paused')) throw new Error('the cluster is paused');
   if (containers.every(({ address }) => address === null)) return null;
-  if (leader === null || state.includes('membership.quorumLost')) throw new Error('etcd has no leader');
+  if (leader === null || tags.includes('quorumLost')) throw new Error('etcd has no leader');
   let previous: Snapshot | undefined;
   for (let count = 0; count < maxSnapshots; count += 1) {
     const [newest] = await takeSnapshot(api, finalSnapshotDeadline);
@@ -56,9 +56,9 @@ export async function saveKeys(api: ApiClient, { state, leader, containers }: Cl
 export async function forceNewCluster(api: ApiClient, confirmation: Confirmation, countdown: Countdown): Promise<readonly EventLogEntry[]> {
   // The joins of a large cluster push the results out of the daemon's event log.
   const results = new Map<string, EventLogEntry>();
-  const events = await perform(api, { type: 'etcd.recover', ...confirmation }, recoveryFailures, countdown, ({ state }, since) => {
+  const events = await perform(api, { type: 'etcd.recover', ...confirmation }, recoveryFailures, countdown, ({ tags }, since) => {
     for (const event of since) if (recoveryResults.includes(event.code)) results.set(event.sentence, event);
-    return state.includes('membership.whole');
+    return tags.includes('membershipComplete');
   });
   if (events === null) throw unknownOutcome();
   const taskId = confirmedIn(confirmation);

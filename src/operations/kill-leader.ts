@@ -57,7 +57,7 @@ async function killLeader(cluster: Cluster): Promise<RoundSummary> {
 /** Returns the leader, or throws if the cluster is unhealthy or changing. In a degraded cluster, the fault could cost etcd its quorum. */
 function leaderOf(status: ClusterStatus): ClusterStatus['containers'][number] {
   const leader = status.containers.find(({ taskId }) => taskId === status.leader);
-  const isChanging = isActive(status.rollout) || status.state.includes('maintenance.evacuating');
+  const isChanging = isActive(status.rollout) || status.tags.includes('evacuatingKernels');
   if (leader !== undefined && isOperational(status) && !isChanging) return leader;
   const problem = isChanging ? 'a planned change is in progress' : `the cluster is not healthy: ${status.waitingFor[0] ?? status.state}`;
   throw new RegentError('REGENT_CHAOS', problem, { next: 'Follow it with `./regent status --watch`, and then retry.' });

@@ -21,7 +21,7 @@ export async function spread(
   let places = placesOf(await until((status) => isStable(status) || isMoving(status)));
   for (;;) {
     const status = await api.status();
-    if (!isMoving(status) && !/maintenance\.(crowded|seekingRoom)/.test(status.state)) return places;
+    if (!isMoving(status) && !status.tags.includes('unbalanced')) return places;
     // A timeout also applies to an automatic move that is already waiting.
     if (!isMoving(status) || wait.kernelWaitMs !== undefined) await api.order({ type: 'containers.spread', ...wait });
     const now = placesOf(await until(isStable));
@@ -44,7 +44,6 @@ function untilReportingWaits(api: ApiClient, report: (sentence: string) => void)
 }
 
 /** Whether the cluster is healthy and no container is about to move. */
-const isStable = (status: ClusterStatus): boolean =>
-  isOperational(status) && !/maintenance\.(seekingRoom|evacuating|pausing)/.test(status.state);
+const isStable = (status: ClusterStatus): boolean => isOperational(status) && !status.tags.includes('movingContainer');
 
 const placesOf = ({ containers }: ClusterStatus): Places => new Map(containers.map(({ taskId, agent }) => [taskId, agent ?? 'no agent']));

@@ -1,10 +1,10 @@
 /** Tears down a cluster's Mesos framework through its daemon, and reports how far that got. */
-import { isSubscribed, type ClusterStatus } from '../domain/monitoring/status.ts';
+import { canTearDown, type ClusterStatus } from '../domain/monitoring/status.ts';
 import { poll } from '../util/wait.ts';
 
 export interface RunningDaemon {
   /** Reads the daemon's state; `null` if it does not respond. */
-  status(): Promise<Pick<ClusterStatus, 'state'> | null>;
+  status(): Promise<Pick<ClusterStatus, 'tags'> | null>;
   /** Resolves to whether the framework was removed from Mesos and from the store. */
   tearDown(): Promise<boolean>;
 }
@@ -28,10 +28,9 @@ export async function tearDownFramework(daemon: RunningDaemon, withinMs: number)
   return (await daemon.tearDown()) ? { kind: 'ended' } : { kind: 'notEnded', why: 'the daemon could not tear it down' };
 }
 
-/** Returns `null` once the daemon accepts a teardown, or the reason why it does not. A paused daemon accepts one without a subscription. */
+/** Returns `null` once the daemon accepts a teardown, or the reason why it does not. */
 export async function awaitTearDownReady(daemon: RunningDaemon, withinMs: number): Promise<string | null> {
-  const isReady = (status: Pick<ClusterStatus, 'state'> | null): boolean =>
-    status !== null && (isSubscribed(status.state) || status.state.startsWith('paused.'));
+  const isReady = (status: Pick<ClusterStatus, 'tags'> | null): boolean => status !== null && canTearDown(status);
   const last = await poll(() => daemon.status(), isReady, withinMs, pollIntervalMs);
   if (isReady(last)) return null;
   return last !== null ? `the daemon could not subscribe within ${withinMs / 1000} s` : 'the daemon does not answer';

@@ -38,7 +38,7 @@ const replying =
 
 describe('the API client of a deployment', { concurrency: true }, () => {
   test('waits for a standby to take over, but not for a host that is down', async (t) => {
-    const { api, activate } = await daemons(t, -1, [null, null, replying({ pid: 3, decisions: [] })]);
+    const { api, activate } = await daemons(t, -1, [null, null, replying({ pid: 3, containers: [], decisions: [] })]);
     await assert.rejects(api.status({ timeoutMs: 20 }), { code: 'REGENT_NO_DAEMON' });
     const status = api.status();
     activate(2);
@@ -61,7 +61,7 @@ describe('the API client of a deployment', { concurrency: true }, () => {
   test('accepts a pause that the previous daemon stored without confirming it', async (t) => {
     const { api, activate, requests } = await daemons(t, 0, [
       (): void => activate(1),
-      replying({ state: 'paused.holding', isTaken: false }),
+      replying({ state: 'paused.awaitingResume', tags: ['paused'], isTaken: false }),
     ]);
     await api.order({ type: 'cluster.pause' });
     assert.deepEqual(requests, ['0 /v1/orders', '1 /v1/orders']);
@@ -80,7 +80,7 @@ describe('the API client of a deployment', { concurrency: true }, () => {
       (host: string, onOrder: () => void): RequestListener =>
       (request, response) => {
         if (request.method === 'POST') onOrder();
-        replying({ isTaken: true, host, pid: 1, decisions: [], waitingFor: [], snapshots: [{ file }] })(request, response);
+        replying({ isTaken: true, host, pid: 1, containers: [], decisions: [], waitingFor: [], snapshots: [{ file }] })(request, response);
       };
     const { api, activate } = await daemons(t, 0, [daemon('a', (): void => activate(1)), daemon('b', () => (file = 'new.db'))]);
     assert.deepEqual(await takeSnapshot(api, { timeoutMs: 30_000 }), [{ file: 'new.db' }]);

@@ -202,7 +202,7 @@ test('down does not tear down a cluster that only the environment selects', asyn
   const { exitCode, stderr } = await tryCommand(process.execPath, [main, 'down', '--force'], { env });
   assert.equal(exitCode, 0, stderr);
   assert.match(stderr, /pass --config, --socket or --endpoint/);
-  assert.match((await api.status()).state, /^serving/);
+  assert.match((await api.status()).state, /^managing/);
 });
 
 test('a second daemon takes over the socket and the TLS port only when it becomes active', async () => {
@@ -245,7 +245,7 @@ test('a readiness check without a cluster or daemon reports that it is not ready
 });
 
 test('a teardown is answered before the daemon exits', async () => {
-  await api.until(({ state }) => state.startsWith('serving'));
+  await api.until(({ tags }) => tags.includes('managing'));
   assert.deepEqual(await checkedRequest(socket, 'POST /v1/tear-down'), { status: 200, body: {} });
   assert.equal(await daemon.exited, 0);
   assert.equal(existsSync(socket), false);

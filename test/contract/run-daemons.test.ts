@@ -12,7 +12,7 @@ import { stringify } from 'yaml';
 import { ApiClient } from '../../src/api/client.ts';
 import { createBackup } from '../../src/api/routes/backups.ts';
 import { listAgents } from '../../src/api/routes/diagnostics.ts';
-import { isSubscribed, type ClusterStatus } from '../../src/domain/monitoring/status.ts';
+import type { ClusterStatus } from '../../src/domain/monitoring/status.ts';
 import type { Finding } from '../../src/host/checks/result.ts';
 import { cacheDirectory } from '../../src/host/image/image.ts';
 import { checkedRequest } from '../support/api/conformance.ts';
@@ -66,7 +66,7 @@ before(async () => {
   started.push(etcd, start(process.execPath, program, ...flags, '--credentials', credentials));
   await until('etcd serves', () => etcd.output().includes('ready to serve client requests'), 60_000, 50);
   first = startDaemon(config('first', 'old'));
-  await awaitStatus('first', ({ state }) => isSubscribed(state));
+  await awaitStatus('first', ({ tags }) => tags.includes('subscribed'));
 });
 
 after(async () => {
@@ -119,7 +119,7 @@ test('a standby says so, and sends the commands that it cannot serve to the acti
   await awaitStatus('second', ({ standby }) => standby !== undefined);
   const { pid } = await statusOf('first');
   const { body } = await checkedRequest(socketOf('second'), 'GET /v1/status');
-  assert.partialDeepStrictEqual(body, { state: 'takingCharge', whole: false, standby: { activeHost: hostname(), activePid: pid } });
+  assert.partialDeepStrictEqual(body, { state: 'acquiringLease', whole: false, standby: { activeHost: hostname(), activePid: pid } });
   const text = await regent('status', ...options);
   assert.match(text, new RegExp(`^Cluster +${name}: standing by\nActive +the daemon on ${hostname()} \\(pid ${pid}\\)`));
   assert.doesNotMatch(text, /unavailable|Problems/);
@@ -144,12 +144,12 @@ test('a daemon that Mesos refuses reports the refusal, and not an unreachable ma
 
 test('after `down`, which warns of nothing, a daemon registers under another principal', async () => {
   const daemon = startDaemon(config('third', 'old'));
-  await awaitStatus('third', ({ state }) => isSubscribed(state));
+  await awaitStatus('third', ({ tags }) => tags.includes('subscribed'));
   await regent('down', '--force', ...config('third', 'old'));
   assert.equal(await daemon.exited, 0);
   assert.doesNotMatch(daemon.output(), /mesos\.teardown_failed/);
   startDaemon(config('third', 'new'));
-  await awaitStatus('third', ({ state }) => isSubscribed(state));
+  await awaitStatus('third', ({ tags }) => tags.includes('subscribed'));
 });
 
 const needsRoot = { skip: process.getuid?.() !== 0 && 'mounts need root' };
@@ -163,7 +163,7 @@ test('a daemon starts, reports a failed backup and exits, while the mounts of it
   const tls = ['--tls-cert', join(early, 'cert'), '--tls-key', join(early, 'key')];
   const backups = ['--backup-repository', join(early, 'backups'), '--backup-password-file', secretFile('backups')];
   const daemon = startDaemon([...config('hung', 'old'), '--name', `${name}h`, ...keys, ...tls, ...backups, '--backup-interval', 'off']);
-  await awaitStatus('hung', ({ state }) => isSubscribed(state));
+  await awaitStatus('hung', ({ tags }) => tags.includes('subscribed'));
   await using _late = await mountFrozen(late);
   const api = new ApiClient({ socket: socketOf('hung') });
   await assert.rejects(

@@ -8,7 +8,6 @@ import type { Command } from 'commander';
 import { nodesOf } from '#model-tests';
 import { makeProgram } from '../../src/cli/command-line.ts';
 import { faultNames } from '../../src/domain/fault-names.ts';
-import { releasedPath } from '../../src/domain/monitoring/released-names.ts';
 import { settingSpecs } from '../../src/domain/settings.ts';
 import { clusterMachine } from '../../src/machines/cluster/cluster.machine.ts';
 import { containerMachine } from '../../src/machines/containers/container.machine.ts';
@@ -87,7 +86,7 @@ const stateLines = (): readonly string[] =>
   Object.entries({ cluster: clusterMachine, container: containerMachine }).flatMap(([chart, machine]) =>
     nodesOf(machine)
       .filter(({ path }) => path.length > 0)
-      .map(({ path }) => `state ${chart} ${releasedPath(chart as 'cluster' | 'container', path.join('.'))}`),
+      .map(({ path }) => `state ${chart} ${path.join('.')}`),
   );
 
 function metricLines(): readonly string[] {

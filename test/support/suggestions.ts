@@ -37,7 +37,7 @@ const notRun = /^(up|down|rig|run|gateway|service|image|(un)?deploy|restore|rota
 const needsFeature = /^(users forget-gateway|logs data|backup list)\b/;
 
 /** What these commands answer if nothing is wrong. To know that, they must have reached the daemon. */
-const nothingToDo = /nothing to recover|no rollout|cannot do that while its state is serving/;
+const nothingToDo = /nothing to recover|no rollout|cannot do that while its state is managing/;
 
 interface Subject {
   readonly mode: keyof typeof foldersOf;

@@ -111,9 +111,15 @@ export function createRecorder({
  *
  * @param onCut receives a warning if the file is truncated, and the intact part is then opened; without it, such a file is rejected
  * @param start the offset of the recording in the file, in bytes
+ * @param convert updates what an earlier version of the recorded program wrote; it is called for every line, in order
  * @throws UnreadableRecording with the reason
  */
-export async function openRecording(path: string, onCut?: (warning: string) => void, start = 0): Promise<Feed> {
+export async function openRecording(
+  path: string,
+  onCut?: (warning: string) => void,
+  start = 0,
+  convert = (line: RecordingLine): RecordingLine => line,
+): Promise<Feed> {
   let header: RecordingHeader | undefined;
   let feed: Feed | undefined;
   const definitions: Parameters<Feed['define']>[0][] = [];
@@ -125,7 +131,7 @@ export async function openRecording(path: string, onCut?: (warning: string) => v
     for await (const line of createInterface({ input: text, crlfDelay: Infinity })) {
       lineNumber += 1;
       if (line === '') continue;
-      const entry: RecordingLine = format === 1 ? fromVersion1(entryOf(line)) : entryOf(line);
+      const entry = convert(format === 1 ? fromVersion1(entryOf(line)) : entryOf(line));
       if (header === undefined) {
         if (entry.type !== 'recording') throw new FormatError('the recording header is missing');
         format = entry.format;

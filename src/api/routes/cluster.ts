@@ -1,7 +1,7 @@
 import { sizes, type OperatorCommand } from '../../domain/changes/operator-commands.ts';
 import { route } from '../route.ts';
 import * as s from '../schema.ts';
-import { statusSchema } from '../status-schema.ts';
+import { clusterTags, statusSchema } from '../status-schema.ts';
 import { kernelWaitMs } from './kernel-wait.ts';
 
 export const getDescription = route({
@@ -53,7 +53,7 @@ export const sendOrder = route({
     additionalProperties: true,
     oneOf: Object.entries(orderFields).map(([type, fields]) => s.object({ type: s.oneOf(type), ...fields }).json),
   }),
-  response: s.object({ state: s.string(), isTaken: s.boolean('False if the operation is not possible in this state') }),
+  response: s.object({ state: s.string(), tags: clusterTags, isTaken: s.boolean('False if the operation is not possible in this state') }),
 });
 
 export const tearDown = route({

@@ -21,7 +21,7 @@ export async function drain(options: Options, output: Output, [agent = '']: read
   const shown = new Set<string>();
   const until = untilMoved(cluster.api, timeoutMs, output);
   await until((status) => {
-    const left = status.containers.filter((container) => container.agent === agent && container.state !== 'wanted');
+    const left = status.containers.filter((container) => container.agent === agent);
     for (const { name, taskId } of left) {
       if (!output.quiet && !shown.has(taskId)) output.err(`  ${containerLabel(taskId, name)} is still on ${agent}\n`);
       shown.add(taskId);

@@ -5,6 +5,7 @@ import { builtPage } from '../../inspector/built-page.ts';
 import { startAlone } from '#inspector/alone.ts';
 import type { Feed } from '#inspector/feed.ts';
 import { openRecording, UnreadableRecording } from '#inspector/recording.ts';
+import { createNameConverter } from '../../inspector/former-names.ts';
 import { findRecordedIncident, requireIncidentId } from '../../operations/find-incident.ts';
 import { readInspectorUrl } from '../../operations/inspector-url.ts';
 import { relayInspector } from '../../operations/inspector-relay.ts';
@@ -71,9 +72,11 @@ function serveUntilInterrupted(output: Output): Promise<void> {
 }
 
 async function recordingIn(file: string, output: Output): Promise<Feed> {
-  return openRecording(file, (message) => output.err(`${message}\n`), await recordingStartIn(file)).catch((error: unknown) => {
-    throw error instanceof UnreadableRecording ? new UsageError(error.message, { next: error.next }) : error;
-  });
+  return openRecording(file, (message) => output.err(`${message}\n`), await recordingStartIn(file), createNameConverter()).catch(
+    (error: unknown) => {
+      throw error instanceof UnreadableRecording ? new UsageError(error.message, { next: error.next }) : error;
+    },
+  );
 }
 
 function openBrowser(url: string): void {

@@ -135,9 +135,9 @@ function adviseFormer(snapshots: readonly Snapshot[]): readonly string[] {
 
 const list = (snapshots: readonly Snapshot[]): string => `Snapshots:\n${snapshots.map((each) => `  ${describeSnapshot(each)}`).join('\n')}`;
 
-function nothingToRecover({ state, snapshots }: ClusterStatus): UsageError {
+function nothingToRecover({ tags, snapshots }: ClusterStatus): UsageError {
   return new UsageError(
-    state.includes('membership.whole')
+    tags.includes('membershipComplete')
       ? 'etcd has its quorum, so there is nothing to recover'
       : 'the daemon has not confirmed a loss of quorum',
     {

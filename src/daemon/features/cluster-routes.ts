@@ -3,7 +3,7 @@ import { getDescription, getStatus, sendOrder, tearDown } from '../../api/routes
 import { describeApi } from '../../api/openapi.ts';
 import { RegentError, UsageError } from '../../domain/errors.ts';
 import { parseOperatorCommand, type OperatorCommand } from '../../domain/changes/operator-commands.ts';
-import type { ClusterTag } from '../../machines/cluster/context.ts';
+import type { ClusterTag } from '../../domain/monitoring/tags.ts';
 import { limits } from '../../machines/shared/limits.ts';
 import type { Feature } from '../context.ts';
 
@@ -22,6 +22,11 @@ export const clusterRoutes: Feature = ({ api, actor, status, afterTearDown }) =>
     if (actor.getSnapshot().hasTag('deposed')) throw new RegentError('REGENT_DEPOSED', 'this daemon is no longer active');
   };
 
+  const resultOf = (isTaken: boolean) => {
+    const { state, tags } = status();
+    return { state, tags, isTaken };
+  };
+
   api.handle(getDescription, describeApi);
   api.handle(getStatus, status);
 
@@ -32,7 +37,7 @@ export const clusterRoutes: Feature = ({ api, actor, status, afterTearDown }) =>
       const order = parseOperatorCommand(JSON.stringify(input));
       if (order === null) throw new UsageError('invalid request: not a valid command');
       await waitWhile('loading');
-      const result = { state: status().state, isTaken: actor.getSnapshot().can(order) };
+      const result = resultOf(actor.getSnapshot().can(order));
       if (result.isTaken) actor.send(order);
       if (!storedOrders.includes(order.type)) return result;
       await waitWhile('savingCommand');
@@ -41,7 +46,7 @@ export const clusterRoutes: Feature = ({ api, actor, status, afterTearDown }) =>
         next: 'The daemon keeps trying. Check `./regent status`.',
       });
     },
-    () => ({ state: status().state, isTaken: false }),
+    () => resultOf(false),
   );
 
   api.handle(tearDown, async () => {

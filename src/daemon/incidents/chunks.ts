@@ -6,6 +6,7 @@ import { setImmediate as yieldToEvents } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { brotliCompress, brotliDecompress, constants } from 'node:zlib';
 import type { RecordingLine } from '#inspector/feed-format.ts';
+import { createNameConverter } from '../../inspector/former-names.ts';
 
 const lengthBytes = 4;
 /** After this many lines, other work of the daemon gets its turn. */
@@ -41,11 +42,12 @@ export function chunksWithin(chunks: readonly Buffer[], maxBytes: number): Buffe
 
 /** The content is authenticated, so it needs no validation. */
 export async function* linesIn(stored: Buffer): AsyncGenerator<RecordingLine> {
+  const convert = createNameConverter();
   for (const chunk of chunksIn(stored)) {
     const lines = (await promisify(brotliDecompress)(chunk.subarray(lengthBytes))).toString().split('\n').slice(0, -1);
     for (const [index, line] of lines.entries()) {
       if (index % linesPerTurn === 0) await yieldToEvents();
-      yield JSON.parse(line) as RecordingLine;
+      yield convert(JSON.parse(line) as RecordingLine);
     }
   }
 }

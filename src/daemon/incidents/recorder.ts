@@ -163,7 +163,7 @@ export class IncidentRecorder {
   #noteFacts(facts: ClusterFacts): boolean {
     this.#actor.send({
       type: 'cluster.observed',
-      condition: isHealthy(facts) ? 'healthy' : facts.state.startsWith('serving') ? 'unhealthy' : 'inactive',
+      condition: isHealthy(facts) ? 'healthy' : facts.tags.includes('managing') ? 'unhealthy' : 'inactive',
       hasContainers: facts.names.some((holder) => holder !== null),
     });
     const before = this.#outline;

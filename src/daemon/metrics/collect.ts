@@ -5,7 +5,6 @@ import { healBacklog } from '../../adapters/heal-backlog.ts';
 import { etcdLimits } from '../../domain/etcd/etcd-limits.ts';
 import { catalog, eventCodes } from '../../domain/events/catalog.ts';
 import { rolloutPhases } from '../../domain/changes/rollout.ts';
-import { isSubscribed } from '../../domain/monitoring/status.ts';
 import { version } from '../../util/installation.ts';
 import { Scrape } from '../../util/metrics-registry.ts';
 import { sharedResult } from '../../util/shared-result.ts';
@@ -79,10 +78,10 @@ export function createCollector(daemon: DaemonContext, counters: Counters): () =
 }
 
 function addCluster(scrape: Scrape, daemon: DaemonContext): void {
-  const { whole, state, size, snapshots, backup, applied, rollout, containers } = daemon.status();
+  const { whole, tags, size, snapshots, backup, applied, rollout, containers } = daemon.status();
   const quotaBytes = applied && etcdLimits(applied.memMib, daemon.settings.etcdQuota).quotaMib * 1024 ** 2;
   scrape.gauge('regent_cluster_healthy', 'Whether nothing is left to repair.', whole);
-  scrape.gauge('regent_cluster_paused', 'Whether repair and failover are suspended.', state.startsWith('paused'));
+  scrape.gauge('regent_cluster_paused', 'Whether repair and failover are suspended.', tags.includes('paused'));
   scrape.gauge('regent_cluster_size', 'The desired number of containers.', size);
   scrape.gauge(
     'regent_rollout_phase',
@@ -94,7 +93,7 @@ function addCluster(scrape: Scrape, daemon: DaemonContext): void {
     [{ state: 'busy' }, kernels.filter(({ busy }) => busy).length],
     [{ state: 'idle' }, kernels.filter(({ busy }) => !busy).length],
   ]);
-  scrape.gauge('regent_mesos_subscribed', 'Whether the daemon is subscribed to a Mesos master.', isSubscribed(state));
+  scrape.gauge('regent_mesos_subscribed', 'Whether the daemon is subscribed to a Mesos master.', tags.includes('subscribed'));
   scrape.gauge('regent_etcd_quota_bytes', 'The size above which etcd refuses puts.', quotaBytes);
   scrape.gauge(
     'regent_etcd_snapshot_timestamp_seconds',

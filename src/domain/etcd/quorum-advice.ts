@@ -2,6 +2,7 @@
 import type { MemberStatus } from './leadership.ts';
 import { planRecovery, type RecoveryPlan } from './recovery-plan.ts';
 import type { RecoverySurvey, Situation } from './recovery-survey.ts';
+import type { ClusterTag } from '../monitoring/tags.ts';
 
 /** The part of the recovery plan that the status shows. */
 export interface QuorumLoss extends Pick<RecoveryPlan, 'survivor' | 'revision' | 'fullDisk' | 'hostsToKeepOff'> {
@@ -62,5 +63,5 @@ export function adviceFor(loss: QuorumLoss | undefined, nameOf = (taskId: string
 }
 
 /** Whether `recover` applies. A daemon of an earlier release reports only its state. */
-export const isQuorumLost = ({ state, quorumLoss }: { readonly state: string; readonly quorumLoss?: QuorumLoss }): boolean =>
-  quorumLoss !== undefined || state.includes('membership.quorumLost');
+export const isQuorumLost = ({ tags, quorumLoss }: { readonly tags: readonly ClusterTag[]; readonly quorumLoss?: QuorumLoss }): boolean =>
+  quorumLoss !== undefined || tags.includes('quorumLost');

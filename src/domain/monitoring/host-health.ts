@@ -51,7 +51,7 @@ export interface HostProblem {
   readonly costsRedundancy: boolean;
 }
 
-type Placed = Pick<ContainerStatus, 'agent' | 'etcdMember' | 'state'>;
+type Placed = Pick<ContainerStatus, 'agent' | 'etcdMember' | 'tags'>;
 
 /** Below this the shared storage refuses writes. */
 export const minFreeMib = 2_048;

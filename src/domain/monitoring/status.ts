@@ -8,13 +8,15 @@ import type { Kernel, KernelWait } from '../jupyter/kernels.ts';
 import type { QuorumLoss } from '../etcd/quorum-advice.ts';
 import type { EtcdRestore, Snapshot } from '../etcd/snapshots.ts';
 import type { Standby } from './standby.ts';
+import type { ClusterTag, ContainerTag } from './tags.ts';
 
 /** The daemon's view of the cluster, served at `GET /v1/status` for `regent status`. The field names are a released interface. */
 export interface ClusterStatus {
   readonly name: string;
   readonly size: number;
-  /** State path of the cluster's statechart, such as `serving; membership.whole; leadership.settled`. */
+  /** The active states of the cluster's statechart, such as `managing.membership.complete; managing.leadership.elected`. */
   readonly state: string;
+  readonly tags: readonly ClusterTag[];
   /** Whether the cluster is healthy: Mesos is subscribed, all containers are members, hostnames are published and the route is open. */
   readonly whole: boolean;
   /** JupyterLab's URL, without the token. */
@@ -87,6 +89,7 @@ export interface ContainerStatus {
   readonly name: string | null;
   readonly taskId: string;
   readonly state: string;
+  readonly tags: readonly ContainerTag[];
   readonly agent: string | null;
   readonly address: string | null;
   /** The runtime's container id (64 hexadecimal digits for Docker), if Mesos reported it. */
@@ -116,8 +119,8 @@ export const isOperational = (status: ClusterStatus): boolean => status.whole ||
 export const withoutAdvice = (wait: string): string => wait.split(/\. (?=[A-Z])/)[0] ?? wait;
 
 /** Whether a container is a follower in service, and not one that is unreachable, being adopted or being evicted. */
-export const isActiveFollower = ({ etcdMember, state }: Pick<ContainerStatus, 'etcdMember' | 'state'>): boolean =>
-  etcdMember === 'follower' && state.startsWith('alive.member');
+export const isActiveFollower = ({ etcdMember, tags }: Pick<ContainerStatus, 'etcdMember' | 'tags'>): boolean =>
+  etcdMember === 'follower' && tags.includes('member');
 
-/** Whether a state path of the cluster statechart shows an active Mesos subscription. */
-export const isSubscribed = (state: string): boolean => /\bsession\.subscribed\b/.test(state);
+/** Whether the daemon accepts a teardown. A paused daemon needs no subscription for that. */
+export const canTearDown = ({ tags }: Pick<ClusterStatus, 'tags'>): boolean => tags.includes('subscribed') || tags.includes('paused');

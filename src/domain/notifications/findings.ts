@@ -5,7 +5,7 @@ import { describeKernels } from '../jupyter/kernels.ts';
 import { refusalAdvice } from '../mesos/refusals.ts';
 import { toleratedLosses } from '../mesos/spreading.ts';
 import { minFreeMib } from '../monitoring/host-health.ts';
-import { isOperational, isSubscribed, type ClusterStatus } from '../monitoring/status.ts';
+import { isOperational, type ClusterStatus } from '../monitoring/status.ts';
 import type { Finding, Notice } from './outbox.ts';
 
 export interface FreeSpace {
@@ -71,8 +71,8 @@ export function rebalanceFinding({ kernelWait, containers, size, whole }: Cluste
   return whole && isTolerant ? recovered('rebalance', 'The cluster tolerates the loss of any agent again') : {};
 }
 
-export function mesosFinding({ mesosRefusal: detail, state }: Pick<ClusterStatus, 'mesosRefusal' | 'state'>): Finding {
-  if (detail === undefined) return isSubscribed(state) ? recovered('mesos', 'Mesos accepts the daemon again') : {};
+export function mesosFinding({ mesosRefusal: detail, tags }: Pick<ClusterStatus, 'mesosRefusal' | 'tags'>): Finding {
+  if (detail === undefined) return tags.includes('subscribed') ? recovered('mesos', 'Mesos accepts the daemon again') : {};
   const title = 'Mesos refuses the daemon, so no container can be replaced';
   return { problem: { code: 'mesos.refused', title, detail, advice: refusalAdvice(detail) } };
 }

@@ -1,6 +1,5 @@
 /** The Cluster view: agents with their containers, the leader, pending waits and recent events at the selected moment. */
 import { memo, type ReactNode } from 'react';
-import { releasedActor } from '../../domain/monitoring/released-names.ts';
 import { routeIn, type ClusterFacts } from '../facts.ts';
 import type { Json } from '#inspector/feed-format.ts';
 import { clusterAt } from './cluster-at.ts';
@@ -57,7 +56,7 @@ function comparable(facts: ClusterFacts | null): Json | undefined {
   if (facts === null) return undefined;
   const regions = facts.state.split('; ').map((path) => [path.slice(0, path.lastIndexOf('.')), path.slice(path.lastIndexOf('.') + 1)]);
   const text = JSON.stringify({ ...facts, state: Object.fromEntries(regions) as Json }, (key, value: unknown) =>
-    ['words', 'waits', 'waitingFor', 'blockers', 'sinceMs', 'label', 'displayNames'].includes(key) ? undefined : value,
+    ['tags', 'words', 'waits', 'waitingFor', 'blockers', 'sinceMs', 'label', 'displayNames'].includes(key) ? undefined : value,
   );
   return JSON.parse(text) as Json;
 }
@@ -302,9 +301,7 @@ function Part({
   const track =
     actor === undefined
       ? undefined
-      : [...moment.store.tracks.values()].findLast(
-          ({ name, born }) => releasedActor(name) === releasedActor(actor) && born <= moment.position,
-        );
+      : [...moment.store.tracks.values()].findLast(({ name, born }) => name === actor && born <= moment.position);
   return (
     <div className="part">
       <Mark tone={tone} size={13} />

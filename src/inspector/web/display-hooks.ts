@@ -1,7 +1,6 @@
 /** The page hooks that replace generic actor names, summaries, lanes and layouts with cluster-specific ones. */
 import { sayRoots } from '#inspector/web/model/lanes.ts';
 import type { DisplayHooks } from '#inspector/web/model/display-hooks.ts';
-import { releasedActor } from '../../domain/monitoring/released-names.ts';
 import { routeIn } from '../facts.ts';
 import { hasDaemon } from '../health.ts';
 import { labIn } from '../lab-facts.ts';
@@ -15,7 +14,6 @@ import { outlineOf } from './outlines.ts';
 
 export const displayHooks: DisplayHooks = {
   sayActor: sayActorAt,
-  formerName: releasedActor,
   saySentence: sayNamed,
   shorten: (store, text) => withoutIds(store, store.last, text),
   cause: (store, line, processed) => (clusterAt(store, store.last) === null ? processed : causeInCluster(store, line)),

@@ -25,12 +25,12 @@ function conditionOf(facts: ClusterFacts, isLed: boolean): Headline | null {
   const jupyter = refusingIn(facts).length > 0 ? 'Jupyter is unreachable. ' : isServing ? 'Jupyter still serves. ' : '';
   if (!isLed)
     return { tone: 'bad', title: 'No daemon is active', why: `${jupyter}Showing the last known state; repairs resume when one is active.` };
-  if (facts.state.startsWith('paused'))
+  if (facts.tags.includes('paused'))
     return { tone: 'busy', title: 'Regent is paused', why: `${jupyter}Nothing is repaired until an operator resumes it.` };
   if (containers.some(({ phase }) => phase === 'ending'))
     return { tone: 'bad', title: 'Mesos has removed the framework', why: `${jupyter}Its containers stop, and Regent launches new ones.` };
   if (hasLostQuorum(facts)) {
-    const next = facts.state.includes('quorumLost.waiting')
+    const next = facts.tags.includes('awaitingOperator')
       ? 'Restore the containers, or run `./regent recover` if they are permanently gone.'
       : 'Regent checks what it can recover.';
     return { tone: 'bad', title: 'etcd has lost its quorum', why: `${jupyter}Too few members respond to elect a leader. ${next}` };
@@ -40,11 +40,11 @@ function conditionOf(facts: ClusterFacts, isLed: boolean): Headline | null {
 }
 
 /** A daemon starts its charts again when it takes over, resumes or resizes the cluster. It then learns of one container at a time. */
-const isRestarted = (facts: ClusterFacts): boolean => isFormed(facts) && facts.state.includes('membership.forming');
+const isRestarted = (facts: ClusterFacts): boolean => isFormed(facts) && facts.tags.includes('bootstrapping');
 
 function isAdopting(facts: ClusterFacts): boolean {
   const containers = Object.values(facts.containers);
-  if (facts.state.startsWith('loading') || containers.some(({ state }) => state === 'adopting')) return true;
+  if (facts.tags.includes('loading') || containers.some(({ tags }) => tags.includes('adopting'))) return true;
   // A cluster that has just bootstrapped has a leader, but no route yet.
   return isRestarted(facts) && (!hasLeader(facts) || (containers.every(hasVote) && routeIn(facts).container !== null));
 }
@@ -52,7 +52,7 @@ function isAdopting(facts: ClusterFacts): boolean {
 /** The daemon declares the loss only after a timeout, but the containers' deaths show it at once. */
 function hasLostQuorum(facts: ClusterFacts): boolean {
   const isOutvoted = isFormed(facts) && !isRestarted(facts) && Object.values(facts.containers).filter(hasVote).length < quorumOf(facts);
-  return !hasLeader(facts) && (isOutvoted || /membership\.(?:quorumLost|rebuilding)/.test(facts.state));
+  return !hasLeader(facts) && (isOutvoted || facts.tags.includes('quorumLost') || facts.tags.includes('forcingNewCluster'));
 }
 
 /** The titles of what is wrong, other than missing containers. */

@@ -1,22 +1,21 @@
-/** Reduces the states of the container and failover statecharts to a few stages. Recordings of earlier releases have other state ids. */
+/** Reduces the states of the container and failover statecharts to a few stages. */
 import type { Store } from '#inspector/web/model/store.ts';
 import { leafPaths } from '#inspector/web/model/values.ts';
-import { releasedActor, releasedPath } from '../../domain/monitoring/released-names.ts';
 import type { ContainerContext } from '../../machines/containers/container.context.ts';
 import type { ContainerFacts } from '../facts.ts';
 import { clusterAt } from './cluster-at.ts';
 import { hasVote } from './headline.ts';
 
-/** The states of each stage, by their released paths. A state that is not listed has the stage of its parent. */
+/** The states of each stage. A state that is not listed has the stage of its parent. */
 const containerStates = {
-  Offered: ['deciding', 'wanted', 'wantedAgain', 'offered'],
+  Offered: ['deciding', 'awaitingOffer', 'retryingOffer', 'offered'],
   Launching: ['launching', 'adopting', 'alive'],
   'Joining etcd': ['alive.joiningEtcd'],
   Follower: ['alive.member'],
   Leader: ['alive.member.leader'],
   'Hosting Jupyter': ['alive.member.leader.hostingJupyter', 'alive.member.leader.demoting'],
-  Lost: ['lost', 'outOfReach', 'condemned', 'abandoned', 'ending'],
-  Replacing: ['replacing', 'replacingAgain', 'holdingBack'],
+  Lost: ['lost', 'unreachable', 'evicting', 'abandoned', 'stoppingWithFramework'],
+  Replacing: ['replacing', 'retryingCleanup', 'backingOff'],
 };
 
 /** The current id of each state, followed by those of earlier releases. The states in between continue the previous stage. */
@@ -39,7 +38,7 @@ function lookUp<Name extends string>(states: Readonly<Record<Name, readonly stri
   return stage ?? (path.includes('.') ? lookUp(states, path.slice(0, path.lastIndexOf('.'))) : undefined);
 }
 
-export const stageOf = (path: string): Stage | undefined => lookUp(containerStates, releasedPath('container', path));
+export const stageOf = (path: string): Stage | undefined => lookUp(containerStates, path);
 
 /** The stage of a container without a history. A member that a new daemon adopts keeps its role. */
 export const stageIn = (container: ContainerFacts): Stage | undefined =>
@@ -59,7 +58,7 @@ export interface Passage<Name extends string = string> {
 }
 
 export interface ContainerPassage extends Passage<Stage>, Pick<ContainerContext, 'taskId' | 'agentId' | 'why' | 'cause'> {
-  /** The released path of the state with which it began. */
+  /** The path of the state with which it began. */
   readonly path: string;
   /** The actor of the container's slot. */
   readonly actor: string;
@@ -70,7 +69,7 @@ export interface ContainerPassage extends Passage<Stage>, Pick<ContainerContext,
 /** The states of all actors with this name, across daemon restarts, oldest first. */
 function* visitsOf(store: Store, name: string, until: number) {
   for (const track of store.tracks.values()) {
-    if (releasedActor(track.name) !== name) continue;
+    if (track.name !== name) continue;
     for (const { value, atMs, position, isTransient } of [...store.visits(track.id, until)].reverse()) {
       const context: unknown = store.stateAt(track.id, position)?.snapshot.context;
       yield { path: leafPaths(value)[0] ?? '', atMs, position: isTransient ? position - 1 : position, context, actor: track.id };
@@ -91,8 +90,7 @@ export function passagesOf(store: Store, slot: number, until: number): readonly 
   let rejoining: string | null = null;
   for (const visit of visitsOf(store, `container-${slot}`, until)) {
     const { taskId = '', agentId = null, why = '', cause = 'failure', etcdStarted } = (visit.context ?? {}) as Partial<ContainerContext>;
-    const { atMs, position, actor } = visit;
-    const path = releasedPath('container', visit.path);
+    const { path, atMs, position, actor } = visit;
     const stage = stageOf(path);
     const last = passages.at(-1);
     // A container without an agent does not exist yet.
@@ -113,7 +111,7 @@ export function passagesOf(store: Store, slot: number, until: number): readonly 
 /** The stages of the statechart that moves Jupyter, from the one that held at position `from`. */
 export function failoverPassagesOf(store: Store, from: number, until: number): readonly Passage<FailoverStage>[] {
   const passages: Passage<FailoverStage>[] = [];
-  for (const { path, atMs, position } of visitsOf(store, releasedActor('failover'), until)) {
+  for (const { path, atMs, position } of visitsOf(store, 'failover', until)) {
     const found = lookUp(failoverStates, path);
     if (found !== undefined && position <= from) passages.length = 0;
     const stage = found === 'Serving' && passages.some((each) => each.stage !== 'Serving') ? 'Serving again' : found;

@@ -1,7 +1,6 @@
 /** The main paths through the container, failover and cluster statecharts. */
 import type { Outline } from '#inspector/chart/outline.ts';
 import type { MachineDefinition } from '#inspector/feed-format.ts';
-import { releasedPath, type ShownChart } from '../../domain/monitoring/released-names.ts';
 
 /** A clockwise loop: launch at the top, etcd and leadership in the middle, replacement at the bottom. */
 const container: Outline = {
@@ -113,20 +112,11 @@ const cluster: Outline = {
   },
 };
 
-/** The outline of a chart in a recording of 0.7.0 or earlier, whose states have their released names. */
-function asReleased(chart: ShownChart, outline: Outline): Outline {
-  const translate = <Value>(byPath: Readonly<Record<string, Value>> = {}): Record<string, Value> =>
-    Object.fromEntries(Object.entries(byPath).map(([path, value]) => [releasedPath(chart, path), value]));
-  return { ...outline, main: translate(outline.main), side: translate(outline.side), frames: translate(outline.frames) };
-}
-
 /** Each outline with its machine's id and some of its states, because another program may have a machine with the same id. */
 const outlines: readonly (readonly [machineId: string, keys: readonly string[], outline: Outline])[] = [
   ['container', ['awaitingOffer', 'alive', 'replacing'], container],
-  ['container', ['wanted', 'alive', 'replacing'], asReleased('container', container)],
   ['failover', ['serving', 'closingRoute', 'fencingOldJupyter'], failover],
   ['cluster', ['acquiringLease', 'managing'], cluster],
-  ['cluster', ['takingCharge', 'serving'], asReleased('cluster', cluster)],
 ];
 
 export function outlineOf({ machineId, root }: MachineDefinition): Outline | undefined {

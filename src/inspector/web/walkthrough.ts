@@ -178,7 +178,7 @@ function containerSteps({ store, incident, from, before, after }: Range, { taskI
     if (stage !== 'Lost') return [];
     if (path === 'lost' && cause === 'failure')
       return step(`Mesos reports that ${name} has died, so Regent asks for a replacement.`, between(atMs, passages[index + 1]?.endMs));
-    if (path.startsWith('outOfReach')) return step(`Mesos cannot reach ${name}.`);
+    if (path.startsWith('unreachable')) return step(`Mesos cannot reach ${name}.`);
     const reason = withoutIds(store, position, sayNamed(store, { seq: store.entries.at(position)?.seq ?? 0, sentence: why }));
     return step(`Regent ${cause === 'failure' ? 'evicts' : 'stops'} ${name}: ${reason}.`);
   });

@@ -3,7 +3,6 @@ import { hasOnlyUnreachableMembers, isEveryMemberDead, possibleMembers, stillHea
 import { createEvent } from '../../domain/events/catalog.ts';
 import { avoidedAgents } from '../../domain/mesos/launch-failures.ts';
 import { canLose, isMajorityDead, quorum } from '../../domain/etcd/membership.ts';
-import { releasedActor } from '../../domain/monitoring/released-names.ts';
 import { reasonOf } from '../shared/slots.ts';
 import { rosterUpdates } from './child-updates.ts';
 import { containersActions } from './containers.actions.ts';
@@ -89,8 +88,7 @@ export const exitOnFailure = (actor: string, target = 'deposed') =>
     target,
     actions: {
       type: 'report',
-      params: ({ event }: { event: { error: unknown } }) =>
-        createEvent('daemon.actor_failed', { actor: releasedActor(actor), reason: reasonOf(event.error) }),
+      params: ({ event }: { event: { error: unknown } }) => createEvent('daemon.actor_failed', { actor, reason: reasonOf(event.error) }),
     },
   }) as const;
 

@@ -162,36 +162,6 @@ export type ClusterEvent =
 
 export type On<Type extends ClusterEvent['type']> = EventOf<ClusterEvent, Type>;
 
-/** What code outside the statechart may ask of its state. */
-export type ClusterTag =
-  /** The stored state is being read, so the context is not current. */
-  | 'loading'
-  /** The daemon is active and manages the containers. */
-  | 'managing'
-  | 'paused'
-  /** An operator's command has been accepted, but is not stored yet. */
-  | 'savingCommand'
-  /** Mesos has accepted the subscription, and the framework id is stored. */
-  | 'subscribed'
-  | 'membershipComplete'
-  | 'leaderElected'
-  | 'transferringLeadership'
-  /** Every container is known to have the current hosts table. */
-  | 'hostnamesCurrent'
-  /** The route is open, and Jupyter responds to its probes. */
-  | 'jupyterServing'
-  /** The route is open, but Jupyter misses its probes. */
-  | 'jupyterUnresponsive'
-  | 'storageAvailable'
-  | 'storageUnavailable'
-  | 'quorumLost'
-  /** The quorum is lost, and no operator's recovery is in progress. */
-  | 'awaitingRecovery'
-  | 'tearingDown'
-  | 'tornDown'
-  /** Another daemon has taken over, or a child actor has failed. */
-  | 'deposed';
-
 /** The initial context, before the daemon has acquired its lease. */
 export function initialContext(input: ClusterInput): ClusterContext {
   const { name, size, need, image, onQuorumLoss, placement = 'leader', ownAgent, leaseTerms } = input;

@@ -10,7 +10,8 @@ import {
   type Management,
 } from '../../domain/containers/disk-guard.ts';
 import type { RegentEvent } from '../../domain/events/catalog.ts';
-import type { ClusterContext, ClusterEvent, ClusterTag } from './context.ts';
+import type { ClusterTag } from '../../domain/monitoring/tags.ts';
+import type { ClusterContext, ClusterEvent } from './context.ts';
 import { canSpareMember } from './maintenance.actions.ts';
 import { switchoverObstacle } from './switchover.ts';
 

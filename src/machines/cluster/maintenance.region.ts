@@ -118,6 +118,7 @@ export const maintenance = chart.createStateConfig({
     },
     unbalanced: {
       id: 'unbalanced',
+      tags: 'unbalanced',
       meta: stable({ name: 'containers share an agent', tone: 'idle' }),
       description: 'Losing an agent with two of three containers would cost etcd its quorum.',
       always: { guard: not('shouldRebalance'), target: 'idle' },
@@ -126,6 +127,7 @@ export const maintenance = chart.createStateConfig({
       after: { rebalanceEveryMs: 'awaitingRebalanceOffer' },
     },
     awaitingRebalanceOffer: {
+      tags: ['unbalanced', 'movingContainer'],
       meta: waiting('an offer from a Mesos agent that has fewer containers', advice.retries),
       always: { guard: not('shouldRebalance'), target: 'idle' },
       on: { ...onSwitchover, 'containers.spread': { actions: [withEvent('noteRebalanceWait'), 'reviveOffers'] } },
@@ -154,6 +156,7 @@ export const maintenance = chart.createStateConfig({
     },
     evacuatingKernels: {
       id: 'evacuatingKernels',
+      tags: ['evacuatingKernels', 'movingContainer'],
       meta: waiting('the work in a container to end, and its kernels to save their variables', advice.shortenWait),
       description: 'The container takes no new kernels. If the cluster is degraded afterwards, the step is planned again.',
       exit: ['forgetRemoval', 'updateRollout'],
@@ -234,6 +237,7 @@ export const maintenance = chart.createStateConfig({
       after: { transferLeadershipMs: { target: 'awaitingReports', actions: reportTimeout('leader.transfer_failed') } },
     },
     awaitingReports: {
+      tags: 'movingContainer',
       meta: waiting('the containers to report the planned change', advice.retries),
       description: 'Waits for the container reports to reflect the last step.',
       after: { awaitReportsMs: 'idle' },

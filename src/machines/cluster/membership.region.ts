@@ -58,6 +58,7 @@ export const membership = chart.createStateConfig({
   },
   states: {
     bootstrapping: {
+      tags: 'bootstrapping',
       meta: waiting('the containers to bootstrap etcd', 'Check the missing container.'),
       always: [recreateEtcd, rebuild],
       on: { 'etcd.recover': { actions: withEvent('confirmSeed') } },
@@ -74,6 +75,7 @@ export const membership = chart.createStateConfig({
       on: { 'membership.whole': { target: 'complete', actions: ['shareLeadership', reportComplete] } },
     },
     forcingNewCluster: {
+      tags: 'forcingNewCluster',
       meta: rebuildingLabel,
       description: 'Mesos reports most members dead. A new cluster is forced from the most up-to-date survivor, then others join.',
       always: recreateEtcd,
@@ -116,7 +118,7 @@ export const membership = chart.createStateConfig({
       initial: 'awaitingOperator',
       states: {
         awaitingOperator: {
-          tags: 'awaitingRecovery',
+          tags: ['awaitingRecovery', 'awaitingOperator'],
           description: 'The quorum may have returned during an attempt.',
           always: { guard: 'isRecovered', target: '#cluster.managing.membership.repairing' },
           after: { probeSurvivorsEveryMs: 'probingSurvivors' },

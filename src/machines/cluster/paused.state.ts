@@ -1,15 +1,16 @@
 /** While paused, the daemon only keeps its lease and renews certificates. */
 import { createEvent } from '../../domain/events/catalog.ts';
+import type { ClusterTag } from '../../domain/monitoring/tags.ts';
 import { retryState } from '../shared/delays.ts';
 import { reportWriteError } from '../shared/report.ts';
 import { advice, waiting } from '../shared/labels.ts';
 import { chart, exitOnFailure } from './chart.ts';
-import type { ClusterTag } from './context.ts';
 
 const pauseLabel = waiting('the infra etcd to store the pause', advice.infraEtcd);
 const resumingLabel = waiting('the infra etcd to clear the pause', advice.infraEtcd);
 
 const saving: ClusterTag[] = ['paused', 'savingCommand'];
+const resuming: ClusterTag[] = [...saving, 'resuming'];
 
 export const paused = chart.createStateConfig({
   description: 'Manual maintenance: containers keep running, and nothing is repaired.',
@@ -41,7 +42,7 @@ export const paused = chart.createStateConfig({
       on: { 'cluster.resume': 'resuming' },
     },
     resuming: {
-      tags: saving,
+      tags: resuming,
       meta: resumingLabel,
       invoke: {
         id: 'saveResume',
@@ -55,6 +56,6 @@ export const paused = chart.createStateConfig({
       },
       after: { storeMs: 'retryingResume' },
     },
-    retryingResume: { ...retryState('resuming', resumingLabel), tags: saving },
+    retryingResume: { ...retryState('resuming', resumingLabel), tags: resuming },
   },
 });

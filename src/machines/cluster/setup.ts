@@ -25,7 +25,8 @@ import { callbackSlot, promiseSlot } from '../shared/slots.ts';
 import { snapshotsMachine } from '../etcd/snapshots.machine.ts';
 import { storageMachine } from '../storage/storage.machine.ts';
 import type { StateMeta } from '../shared/labels.ts';
-import type { ClusterContext, ClusterEvent, ClusterInput, ClusterTag, On } from './context.ts';
+import type { ClusterTag } from '../../domain/monitoring/tags.ts';
+import type { ClusterContext, ClusterEvent, ClusterInput, On } from './context.ts';
 
 /** The result of publishing a hosts table. `written` holds the task ids of the containers that now have it. */
 interface Published {

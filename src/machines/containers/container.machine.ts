@@ -163,6 +163,7 @@ export const containerMachine = container.createMachine({
     },
 
     adopting: {
+      tags: 'adopting',
       meta: waiting("Mesos to report the task's state", advice.master),
       description: 'Found in the store after a restart, until Mesos or its own etcd member shows that it runs.',
       entry: { type: 'notifyPhase', params: { phase: 'launching' } },
@@ -377,6 +378,7 @@ export const containerMachine = container.createMachine({
         },
 
         member: {
+          tags: 'member',
           entry: [assign({ failures: 0 }), { type: 'notifyPhase', params: { phase: 'member' } }],
           initial: 'follower',
           states: {

@@ -5,6 +5,7 @@ import { type RegentEvent } from '../../domain/events/catalog.ts';
 import type { RemovalCause } from '../../domain/events/container.ts';
 import type { ReachableNode, TaskStatusUpdate } from '../../domain/mesos/observations.ts';
 import type { PlacementOffer } from '../../domain/mesos/placement.ts';
+import type { ContainerTag } from '../../domain/monitoring/tags.ts';
 import type { LaunchIntent } from '../../ports/cluster-store.ts';
 import type { Provisioned, ProvisionOptions } from '../../ports/node-shell.ts';
 import { delaysOf } from '../shared/delays.ts';
@@ -33,6 +34,7 @@ export const container = setup({
     context: {} as ContainerContext,
     events: {} as ContainerEvent,
     meta: {} as StateMeta,
+    tags: {} as ContainerTag,
   },
   actors: {
     recordIntent: promiseSlot<void, { intent: LaunchIntent }>('recordIntent'),

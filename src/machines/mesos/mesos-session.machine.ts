@@ -10,6 +10,7 @@ import { withEvent } from '../shared/params.ts';
 import { callbackSlot } from '../shared/slots.ts';
 import { advice, stable, waiting, type StateMeta } from '../shared/labels.ts';
 import { isFrameworkGone, type SubscriptionCommand, type SubscriptionEvent } from '../../domain/mesos/observations.ts';
+import type { MesosSessionTag } from '../../domain/monitoring/tags.ts';
 import type { SessionToCluster } from '../shared/events.ts';
 
 export interface MesosSessionInput {
@@ -42,7 +43,7 @@ export const mesosSessionMachine = setup({
     context: {} as MesosSessionContext,
     events: {} as MesosSessionEvent,
     meta: {} as StateMeta,
-    tags: {} as 'connected' | 'subscribed',
+    tags: {} as MesosSessionTag,
   },
   actors: {
     subscription: callbackSlot<{ frameworkId: string | null }>('subscription'),
@@ -125,7 +126,7 @@ export const mesosSessionMachine = setup({
           tags: 'subscribed',
           initial: 'receivingHeartbeats',
           states: {
-            receivingHeartbeats: { meta: stable(), on: { 'mesos.heartbeatMissed': 'heartbeatMissed' } },
+            receivingHeartbeats: { tags: 'receivingHeartbeats', meta: stable(), on: { 'mesos.heartbeatMissed': 'heartbeatMissed' } },
             heartbeatMissed: {
               meta: waiting('an overdue heartbeat from the Mesos master', advice.master, { tone: 'bad' }),
               description: 'The master missed its heartbeat. The subscription is dropped if this persists.',

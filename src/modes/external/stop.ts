@@ -1,7 +1,7 @@
 /** `down` for a cluster of `run`: its daemon saves the etcd keys, tears the framework down and exits. */
 import { tearDown } from '../../api/routes/cluster.ts';
 import { RegentError, UsageError, errorMessageOf } from '../../domain/errors.ts';
-import { isSubscribed, type ClusterStatus } from '../../domain/monitoring/status.ts';
+import { canTearDown, type ClusterStatus } from '../../domain/monitoring/status.ts';
 import { phasesOf, warn, type Output } from '../../util/output.ts';
 import { saveKeys } from '../../operations/etcd-operations.ts';
 import { cannotStopDeployment } from '../../operations/misplaced.ts';
@@ -23,7 +23,7 @@ export async function stopExternal({ name, api }: Cluster, { purge, force }: Sto
     throw new UsageError('--purge needs a local cluster: Regent does not own the storage or the infra etcd of this one', {
       next: `Run \`./regent down\`, then delete the share, the key file and the prefix /regent/${name}/ in the infra etcd.`,
     });
-  if (!force && !isSubscribed(status.state) && !status.state.startsWith('paused.'))
+  if (!force && !canTearDown(status))
     throw new RegentError('REGENT_FRAMEWORK_LEFT', `cannot stop ${name}: ${whyUnsubscribed(status)}`, {
       next: 'Nothing was stopped. Run `./regent status`.',
     });

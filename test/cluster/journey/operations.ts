@@ -70,7 +70,7 @@ export function applyTests(): void {
 export function quorumLossTests(): void {
   test('after the loss of two containers and a crash of the last etcd, the cluster waits for `recover`, and then has its data', async () => {
     const loss = await loseQuorum('kept', 2);
-    const isWaiting = async (): Promise<boolean> => (await regent('status', '--json')).includes('quorumLost.waiting');
+    const isWaiting = async (): Promise<boolean> => (await regent('status', '--json')).includes('quorumLost.awaitingOperator');
     await eventually('the cluster waits for the operator', isWaiting);
     await endEtcd(loss.survivor, killEtcd);
     await assertRecoveredFrom(loss, 'kept');

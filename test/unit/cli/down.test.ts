@@ -4,20 +4,18 @@ import { spawn } from 'node:child_process';
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
 import { tearDownFramework, type RunningDaemon } from '../../../src/operations/tear-down.ts';
-import { isSubscribed } from '../../../src/domain/monitoring/status.ts';
-import { releasedPath } from '../../../src/domain/monitoring/released-names.ts';
-import { clusterMachine } from '../../../src/machines/cluster/cluster.machine.ts';
+import type { ClusterTag } from '../../../src/domain/monitoring/tags.ts';
 import { withLock } from '../../../src/util/lock.ts';
 
 const withinMs = 200;
-/** A daemon that reports these states in turn. The last one repeats, and null means no response. */
-function scriptedDaemon(states: readonly (string | null)[], tearsDown = true): RunningDaemon & { told: number } {
+/** A daemon that reports these tags in turn. The last one repeats, and null means no response. */
+function scriptedDaemon(states: readonly (readonly ClusterTag[] | null)[], tearsDown = true): RunningDaemon & { told: number } {
   let asked = 0;
   return {
     told: 0,
     status() {
-      const state = states[Math.min((asked += 1), states.length) - 1] ?? null;
-      return Promise.resolve(state === null ? null : { state });
+      const tags = states[Math.min((asked += 1), states.length) - 1] ?? null;
+      return Promise.resolve(tags === null ? null : { tags });
     },
     tearDown() {
       this.told += 1;
@@ -25,8 +23,8 @@ function scriptedDaemon(states: readonly (string | null)[], tearsDown = true): R
     },
   };
 }
-const subscribing = 'serving.life.running; serving.session.subscribing';
-const subscribed = 'serving.life.running; serving.session.subscribed';
+const subscribing = ['managing'] as const;
+const subscribed = ['managing', 'subscribed'] as const;
 
 describe('the framework teardown', () => {
   test('waits until the daemon is subscribed', async () => {
@@ -35,7 +33,7 @@ describe('the framework teardown', () => {
   });
 
   test('is requested from a paused daemon, which has no subscription', async () => {
-    assert.deepEqual(await tearDownFramework(scriptedDaemon(['paused.holding']), withinMs), { kind: 'ended' });
+    assert.deepEqual(await tearDownFramework(scriptedDaemon([['paused']]), withinMs), { kind: 'ended' });
   });
 
   test('is not requested if the daemon cannot reach the master', async () => {
@@ -55,16 +53,6 @@ describe('the framework teardown', () => {
       kind: 'notEnded',
       why: 'the daemon could not tear it down',
     });
-  });
-
-  test('waits for a subscribed state that exists in the statechart', () => {
-    interface Node {
-      readonly path: readonly string[];
-      readonly states: Readonly<Record<string, Node>>;
-    }
-    const all = (node: Node): readonly Node[] => [node, ...Object.values(node.states).flatMap(all)];
-    const told = all(clusterMachine.root as unknown as Node).map(({ path }) => releasedPath('cluster', path.join('.')));
-    assert.equal(told.filter(isSubscribed).length, 1, told.join('\n'));
   });
 });
 

@@ -15,7 +15,7 @@ import type { Output } from '../../../src/util/output.ts';
 
 const lostStatus = {
   name: 'ops',
-  state: 'serving.membership.quorumLost.waiting',
+  tags: ['quorumLost', 'awaitingOperator'],
   containers: [1, 2].map((k) => ({ name: `ops-${k}`, taskId: `task-${k}`, agent: `host${k}` })),
   snapshots: [{ file: 'a.db', revision: '40', takenAt: new Date(Date.now() - 300_000).toISOString(), bytes: 1 }],
   decisions: [],
@@ -85,7 +85,7 @@ test('the dry run says how to restore a snapshot that is ahead of the survivor',
 test('"newest" points to the previous etcd cluster while it selects the first snapshot of the current one', async () => {
   const restore = (...files: string[]): Promise<string> => {
     const snapshots = files.map((file) => ({ file, revision: '1', takenAt: '', bytes: 1, isFormer: file === 'old.db' }));
-    return dryRun(undefined, { snapshot: 'newest' }, { state: 'serving.membership.whole', snapshots });
+    return dryRun(undefined, { snapshot: 'newest' }, { tags: ['membershipComplete'], snapshots });
   };
   assert.match(await restore('first.db', 'old.db'), /`\.\/regent recover --snapshot old\.db --yes`/);
   assert.doesNotMatch(await restore('second.db', 'first.db', 'old.db'), /old\.db/);
@@ -103,7 +103,7 @@ async function recoverFromSecond(result: RegentEvent): Promise<string> {
     else
       pending = [
         { ...lost, decisions: [{ atMs: 9, ...result }] },
-        { ...lost, state: 'serving.membership.whole', whole: true },
+        { ...lost, tags: ['membershipComplete'], whole: true },
       ];
     response.end(JSON.stringify(method === 'GET' ? status : { isTaken: true }));
   });
@@ -119,7 +119,7 @@ test('--yes prints its plan, and confirms only that one', async () => {
   const orders: Promise<unknown>[] = [];
   await using server = createServer((request, response) => {
     if (request.method === 'POST') orders.push(json(request));
-    const status = { ...lostStatus, ...(orders.length === 0 ? { quorumLoss: withSurvivor } : { state: 'serving.membership.whole' }) };
+    const status = { ...lostStatus, ...(orders.length === 0 ? { quorumLoss: withSurvivor } : { tags: ['membershipComplete'] }) };
     response.end(JSON.stringify(request.method === 'GET' ? status : { isTaken: true }));
   });
   await once(server.listen(socket), 'listening');

@@ -41,7 +41,7 @@ async function withDaemon<T>(respond: RequestListener, work: (socket: string) =>
   const socket = join(folder, `${(files += 1)}.sock`);
   const server = createServer((request, response) =>
     /^\/v1\/(status|history)$/.test(request.url ?? '')
-      ? response.end(JSON.stringify({ name: 'ops', decisions: [], failovers: [], ...history }))
+      ? response.end(JSON.stringify({ name: 'ops', containers: [], decisions: [], failovers: [], ...history }))
       : respond(request, response),
   );
   await once(server.listen(socket), 'listening');

@@ -16,7 +16,7 @@ async function rotate(respond: (response: ServerResponse) => unknown, ...flags: 
   using folder = mkdtempDisposableSync(join(tmpdir(), 'regent-rotate-'));
   const socket = join(folder.path, 'socket');
   await using server = createServer(({ url }, response) => {
-    if (url === '/v1/status') response.end(line({ name: 'ops', decisions: [] }));
+    if (url === '/v1/status') response.end(line({ name: 'ops', containers: [], decisions: [] }));
     else respond(response);
   });
   await once(server.listen(socket), 'listening');

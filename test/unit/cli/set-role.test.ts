@@ -10,7 +10,7 @@ import { fakeDaemon, recordedOutput, type Handlers } from './fake-daemon.ts';
 /** Changes the role of the editor bob, through the daemon's own handlers. */
 async function setRole(t: TestContext, role: string, pauseJobsOf: (names: readonly string[]) => Promise<readonly string[]>) {
   let stored = addUser(noLogins, { name: 'bob', role: 'editor', invitation: null }, 'stamp');
-  const handlers: Handlers = { '/v1/status': () => ({ name: 'lab', decisions: [] }) };
+  const handlers: Handlers = { '/v1/status': () => ({ name: 'lab', containers: [], decisions: [] }) };
   logins({
     api: { handle: ({ path }: { path: string }, handler: Handlers[string]) => (handlers[path] = handler) },
     accounts: { change: async (change: (all: Logins) => Logins) => (stored = change(stored)), unconfirmed: async () => [] },

@@ -8,7 +8,8 @@ import type { ClusterStatus } from '../../../src/domain/monitoring/status.ts';
 const healthy: ClusterStatus = {
   name: 'ops',
   size: 3,
-  state: 'serving.session.subscribed',
+  state: 'managing.session.subscribed',
+  tags: ['managing', 'subscribed'],
   whole: true,
   frameworkId: 'f',
   leader: 'task-1',
@@ -45,17 +46,17 @@ function text(status: Partial<ClusterStatus>, host: Partial<StatusReport> = {}, 
 test('status opens with health, URL and leader', () => {
   assert.match(text({}), /^Cluster +ops: healthy\nJupyter +https:\/\/lab:8888\/lab\nLeader +ops-0 on agent2\n\nNAME/);
   assert.match(text({ whole: false }), /ops: degraded/);
-  assert.match(text({ whole: false, state: 'paused.holding' }), /ops: paused/);
+  assert.match(text({ whole: false, tags: ['paused'] }), /ops: paused/);
   assert.match(text({ whole: false, leader: null, exposure: { epoch: 2, container: null } }), /ops: unavailable\n.*\nLeader +none/);
   assert.match(text({}, { processes: [{ role: 'gateway', pid: null }] }), /ops: unavailable/);
 });
 
 test('a lost quorum is unavailable even before the route is closed', () => {
-  assert.match(text({ whole: false, state: 'serving.membership.quorumLost' }), /ops: unavailable/);
+  assert.match(text({ whole: false, tags: ['quorumLost'] }), /ops: unavailable/);
 });
 
 test('after a quorum loss, the advice names the hosts to keep off, and to mark gone if no voter responds', () => {
-  const lost = { whole: false, state: 'serving.membership.quorumLost' };
+  const lost = { whole: false, tags: ['quorumLost'] } as const;
   const adviceWith = (survivor: string | null): string => text({ ...lost, quorumLoss: { survivor, hostsToKeepOff: ['a', 'b'] } });
   assert.match(text(lost), /cannot come back, run `.\/regent recover --name ops`/);
   assert.match(
@@ -82,8 +83,8 @@ test('a rollout is shown until it completes, and a rollback with its reason', ()
 });
 
 test('raw state paths appear only with --verbose', () => {
-  assert.doesNotMatch(text({}), /serving\.|alive\./);
-  assert.match(text({}, {}, true), /alive\.member\.leader\.hostingJupyter.*task-1[^]*serving\.session\.subscribed/);
+  assert.doesNotMatch(text({}), /managing\.|alive\./);
+  assert.match(text({}, {}, true), /alive\.member\.leader\.hostingJupyter.*task-1[^]*managing\.session\.subscribed/);
 });
 
 test('stopped services and a nearly full disk are listed with their fixes, above the containers', () => {

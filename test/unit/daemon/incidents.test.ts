@@ -87,5 +87,7 @@ test('an incident of format 1 opens', async () => {
   const feed = (await replayOf(incident, (await archive.recording(incident)) ?? assert.fail())) ?? assert.fail();
   const [before, after] = [feed.oldestSeq(), feed.state.seq].map((seq) => clusterIn(feed.frameAt(seq) ?? assert.fail()));
   assert.deepEqual([before?.whole, after?.whole], [true, true]);
+  assert.match(after?.state ?? '', /managing\.membership\.complete/);
+  assert.deepEqual([after?.tags.includes('subscribed'), after?.masters.state], [true, 'connected.subscribed.receivingHeartbeats']);
   assert.partialDeepStrictEqual(after?.failover, { from: { taskId: before?.leader?.taskId }, downtimeMs: incident.downtimeMs });
 });

@@ -239,7 +239,7 @@ test('the command line shows the warnings of a stored job, and edits only what i
   const socket = join(tmpdir(), `regent-jobs-${process.pid}.sock`);
   const server = createServer((request, response) => {
     const [action, route] = Object.entries(jobRoutes).find(([, { path }]) => path === request.url?.split('?')[0]) ?? [];
-    if (route === undefined) response.end(JSON.stringify({ name: 'regent', decisions: [] }));
+    if (route === undefined) response.end(JSON.stringify({ name: 'regent', containers: [], decisions: [] }));
     else void readInput(route, request).then(async (input) => response.end(JSON.stringify(await actions[action](input))));
   }).listen(socket);
   t.after(() => server.close());

@@ -11,7 +11,7 @@ test('a full server is a problem at once, a lost one after a minute, and a drain
   t.mock.method(performance, 'now', () => nowMs);
   const daemon = {
     scheduler: {},
-    status: () => ({ containers: [], drained: ['c'], waitingFor: ['no offer'] }),
+    status: () => ({ tags: [], containers: [], drained: ['c'], waitingFor: ['no offer'] }),
     facts: () => ({ storage: 'available' }),
   };
   const hosts = [{ name: 'a', report: { freeMib: 100 } }, ...['b', 'c'].map((name) => ({ name, report: null }))] as HostStatus[];
@@ -33,7 +33,7 @@ test("a refusal by Mesos is a problem after a minute, in Mesos' own words", (t) 
   let nowMs = 0;
   t.mock.method(performance, 'now', () => nowMs);
   let status: object = { mesosRefusal: 'Not authorized' };
-  const daemon = { scheduler: {}, status: () => ({ containers: [], waitingFor: [], state: '', ...status }), facts: () => ({}) };
+  const daemon = { scheduler: {}, status: () => ({ containers: [], waitingFor: [], tags: [], ...status }), facts: () => ({}) };
   const find = watchCluster(daemon as unknown as DaemonContext, async () => []);
   const finding = (): unknown => find(emptyOutbox(0))['cluster']?.['mesos'];
   assert.deepEqual(finding(), {});
@@ -41,6 +41,6 @@ test("a refusal by Mesos is a problem after a minute, in Mesos' own words", (t) 
   assert.partialDeepStrictEqual(finding(), { problem: { code: 'mesos.refused', detail: 'Not authorized' } });
   status = {};
   assert.deepEqual(finding(), {});
-  status = { state: 'serving.session.subscribed' };
+  status = { tags: ['subscribed'] };
   assert.partialDeepStrictEqual(finding(), { recovery: { code: 'mesos.recovered' } });
 });

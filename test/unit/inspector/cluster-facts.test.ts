@@ -121,7 +121,8 @@ test("the facts list each container's actor, hostname, etcd role, lag and last e
   assert.equal(containers['1']?.state, 'alive.joiningEtcd.catchingUp');
   assert.deepEqual(agents['agent-2'], { hostname: 'host-2' });
   assert.deepEqual(masters, {
-    state: 'connected.subscribed.hearing',
+    state: 'connected.subscribed.receivingHeartbeats',
+    tags: ['connected', 'receivingHeartbeats', 'subscribed'],
     addresses: ['http://10.0.0.9:5050'],
     leading: 'http://10.0.0.8:5050',
     known: ['http://10.0.0.8:5050', 'http://10.0.0.7:5050'],
@@ -179,7 +180,7 @@ test('a cluster is healthy only if its members, leader, hostnames, route, storag
   assert.equal(facts(snapshotOf({ reports, healthy, route: { epoch: 4, container: 'c-s1-g1-i1' } })).whole, false);
   assert.equal(facts(snapshotOf({ reports, healthy, size: 4 })).whole, false);
   const before = facts(snapshotOf({}, {}, 'acquiringLease'));
-  assert.deepEqual([before.whole, before.state, before.storage, before.daemons[0]?.leads], [false, 'takingCharge', 'unknown', false]);
+  assert.deepEqual([before.whole, before.state, before.storage, before.daemons[0]?.leads], [false, 'acquiringLease', 'unknown', false]);
 });
 
 test("a container's sinceMs is reset when its state changes or it is replaced", () => {

@@ -196,7 +196,7 @@ test('values that are not secrets are unchanged', () => {
     authorizedKey: 'ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIG public',
     hostKeyFingerprint: 'SHA256:abc',
     tokens: null,
-    state: 'takingCharge',
+    state: 'acquiringLease',
     key: 'value',
     why: 'not in charge yet: 10.0.0.1:2379 is away',
     initialCluster: 'a=https://10.0.0.1:2380,b=https://10.0.0.2:2380',

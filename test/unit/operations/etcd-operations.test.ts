@@ -18,7 +18,8 @@ async function restore(afterOrder: object): Promise<readonly string[]> {
   const socket = join(folder.path, 'socket');
   const status = {
     pid: 1,
-    state: 'serving',
+    tags: ['managing'],
+    containers: [],
     waitingFor: [],
     electionTimes: {},
     decisions: [restored, failed].map((event) => ({ ...event, atMs: 5 })),

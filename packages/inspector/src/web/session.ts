@@ -4,7 +4,6 @@
  */
 import { useSyncExternalStore } from 'react';
 import type { FeedEvent, HelloMessage, MachineDefinition, Seq, SessionId } from '../feed-format.ts';
-import { displayHooks } from './model/display-hooks.ts';
 import { parsePlace, placeIn, sayPlace, type Filter, type Place } from './model/place.ts';
 import type { Moment } from './model/moment.ts';
 import { Store, type Entry } from './model/store.ts';
@@ -326,7 +325,7 @@ export class Session {
       track !== undefined;
       track = track.parent === null ? undefined : this.store.tracks.get(track.parent)
     ) {
-      if (track.name === name || displayHooks.formerName(track.name) === name) return true;
+      if (track.name === name) return true;
     }
     return false;
   }

@@ -22,14 +22,13 @@ export function workloadOf(servers: readonly Server[], timeoutMs: number, output
     problem: () => probe().then((status) => (isOperational(status) ? null : (status.waitingFor[0] ?? status.state)), errorMessageOf),
     isPaused: () =>
       probe().then(
-        ({ state }) => state.startsWith('paused.'),
+        ({ tags }) => tags.includes('paused'),
         () => false,
       ),
 
     async drain({ name }) {
       await api.order({ type: 'agent.drain', hostname: name, ...wait });
-      const isVacant = ({ containers }: ClusterStatus): boolean =>
-        containers.every(({ agent, state }) => agent !== name || state === 'wanted');
+      const isVacant = ({ containers }: ClusterStatus): boolean => containers.every(({ agent }) => agent !== name);
       await untilMoved(api, timeoutMs, output)((status) => isVacant(status) && isOperational(status));
     },
 

@@ -32,7 +32,7 @@ export interface Components {
   states(kind: PartKind): Promise<readonly PartState[]>;
   signal(pid: number, signal: 'SIGKILL' | 'SIGSTOP' | 'SIGCONT'): void;
   /** The active daemon's status, or `null` if no daemon responds. */
-  daemon(): Promise<(Pick<ClusterStatus, 'pid' | 'state' | 'frameworkId' | 'decisions'> & Partial<ClusterStatus>) | null>;
+  daemon(): Promise<(Pick<ClusterStatus, 'pid' | 'tags' | 'frameworkId' | 'decisions'> & Partial<ClusterStatus>) | null>;
 }
 
 /** The packets to drop, as iptables(8) match expressions. */

@@ -1,7 +1,6 @@
 /** Faults of the active daemon. A standby or a restarted daemon must take over without affecting any container. */
 import { RegentError } from '../../../domain/errors.ts';
 import { hint } from '../../../domain/hint.ts';
-import { isSubscribed } from '../../../domain/monitoring/status.ts';
 import { waitUntil, waitForValue } from '../../../util/wait.ts';
 import type { ChaosCluster } from './cluster.ts';
 import type { InjectedFault, Fault } from './faults.ts';
@@ -36,7 +35,7 @@ function takeoverCheck(
     what: 'active daemon',
     async isDone() {
       const daemon = await cluster.parts.daemon();
-      return daemon !== null && daemon.pid !== former.pid && isSubscribed(daemon.state);
+      return daemon !== null && daemon.pid !== former.pid && daemon.tags.includes('subscribed');
     },
     async finish() {
       const frameworkId = (await pollDaemonStatus(cluster))?.frameworkId ?? null;

@@ -125,7 +125,7 @@ export const faults: Readonly<Record<FaultName, Fault>> = {
           what: 'forced etcd cluster',
           async isDone() {
             const status = await cluster.parts.daemon();
-            if (status?.state.includes('quorumLost.waiting') === true) await cluster.parts.confirmRecovery?.();
+            if (status?.tags.includes('awaitingOperator') === true) await cluster.parts.confirmRecovery?.();
             return eventsSince(status?.decisions ?? [], startMs).some(
               ({ code }) => code === 'quorum.forced' || code === 'quorum.recovered',
             );

@@ -2,7 +2,6 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { RegentError } from '../../../domain/errors.ts';
 import { hint } from '../../../domain/hint.ts';
-import { isSubscribed } from '../../../domain/monitoring/status.ts';
 import type { PartKind, PartState } from '../../../domain/monitoring/part-state.ts';
 import { waitUntil } from '../../../util/wait.ts';
 import type { ChaosCluster } from './cluster.ts';
@@ -48,7 +47,7 @@ async function checkResubscription(cluster: ChaosCluster, title: string, former:
     async () => {
       const daemon = await cluster.parts.daemon();
       now = daemon?.frameworkId ?? null;
-      return daemon !== null && isSubscribed(daemon.state);
+      return daemon !== null && daemon.tags.includes('subscribed');
     },
     reconnectTimeoutMs,
     pollIntervalMs,

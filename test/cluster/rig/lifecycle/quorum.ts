@@ -12,7 +12,7 @@ export function quorumTests(): void {
     assert.ok(JSON.parse(await asUser('etcdctl endpoint status --cluster -w json'))[2].Status.leader > 0);
     // These must not count as writes, or the next test would wait for an operator.
     await asUser('etcdctl lease list; etcdctl get lock; etcdctl put --help');
-    assert.match((await readStatusOf(name)).state, /\bserving\.life\.running\b/);
+    assert.match((await readStatusOf(name)).state, /\bmanaging\.containers\.monitoring\b/);
   });
 
   test('a lost quorum is recovered automatically if no user has written', async () => {

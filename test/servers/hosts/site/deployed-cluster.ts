@@ -107,7 +107,7 @@ export class DeployedCluster {
     };
     // After repeated faults, the daemon avoids a host for a while, and only then spreads the containers again.
     const outlastDistrust = (cause: unknown): Promise<ClusterStatus> =>
-      status?.whole === true && status.state.includes('agents.distrusted')
+      status?.whole === true && status.distrusted.length > 0
         ? until('the avoided host is used again', poll, limits.avoidAgentMs, 1_000)
         : Promise.reject(cause);
     return await until('the cluster is healthy', poll, 150_000, 250)

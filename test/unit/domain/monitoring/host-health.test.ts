@@ -51,7 +51,7 @@ const cases: readonly (readonly [what: string, DeploymentStatus, voters: string,
 
 for (const [what, deployment, voters, expected, problems] of cases)
   test(`redundancy is ${expected ? 'kept' : 'lost'} with ${what}`, () => {
-    const containers = voters.split('').map((agent) => ({ agent, state: 'alive.member.follower', etcdMember: 'follower' as const }));
+    const containers = voters.split('').map((agent) => ({ agent, tags: ['member'] as const, etcdMember: 'follower' as const }));
     assert.equal(isRedundant(deployment, containers), expected);
     assert.match(
       deploymentProblems(deployment, containers)
@@ -77,7 +77,7 @@ test('only embedded engines are reported as stand-ins', () => {
 });
 
 test('a voter that is unreachable or being evicted gives no redundancy', () => {
-  const states = { a: 'alive.member.follower', b: 'alive.member.follower', c: 'condemned.waiting' };
-  const containers = Object.entries(states).map(([agent, state]) => ({ agent, state, etcdMember: 'follower' as const }));
+  const tagsByAgent = { a: ['member'], b: ['member'], c: [] } as const;
+  const containers = Object.entries(tagsByAgent).map(([agent, tags]) => ({ agent, tags, etcdMember: 'follower' as const }));
   assert.equal(isRedundant(site(), containers), false);
 });

@@ -12,6 +12,7 @@ const container = (slot: number, more: Partial<ContainerFacts> = {}): ContainerF
   name: `n-${slot}`,
   phase: 'member',
   state: slot === 0 ? 'alive.member.leader.hostingJupyter' : 'alive.member.follower',
+  tags: ['member'],
   words: { name: slot === 0 ? 'leader, hosting Jupyter' : 'follower', tone: 'good' },
   sinceMs: 0,
   agentId: null,
@@ -27,6 +28,7 @@ const healthyCluster: ClusterFacts = {
   name: 'n',
   size: 3,
   state: '',
+  tags: [],
   whole: true,
   frameworkId: 'F',
   names: ['t0', 't1', 't2'],
@@ -35,7 +37,7 @@ const healthyCluster: ClusterFacts = {
   agents: {},
   containers: { 0: container(0), 1: container(1), 2: container(2) },
   storage: 'available',
-  masters: { state: 'connected.subscribed.hearing', addresses: [], leading: null },
+  masters: { state: 'connected.subscribed.receivingHeartbeats', tags: ['receivingHeartbeats'], addresses: [], leading: null },
   daemons: [],
   waitingFor: [],
   blockers: [],
@@ -65,12 +67,12 @@ test('the headline reports an unresponsive member, unavailable storage and an un
     ],
     [{ ...healthyCluster, storage: 'unavailable' }, 'The shared storage is unavailable', 'bad'],
     [
-      { ...healthyCluster, masters: { ...healthyCluster.masters, state: 'connected.subscribed.heartbeatMissed' } },
+      { ...healthyCluster, masters: { ...healthyCluster.masters, tags: ['connected', 'subscribed'] } },
       'The Mesos master is unreachable',
       'busy',
     ],
     [
-      { ...healthyCluster, masters: { ...healthyCluster.masters, state: 'searching' }, storage: 'unavailable' },
+      { ...healthyCluster, masters: { ...healthyCluster.masters, tags: [] }, storage: 'unavailable' },
       'The shared storage is unavailable · The Mesos master is unreachable',
       'bad',
     ],
@@ -121,7 +123,7 @@ test('the explanation does not repeat the title', () => {
   const converging = {
     ...healthyCluster,
     whole: false,
-    state: 'serving.membership.whole',
+    tags: ['membershipComplete'] as const,
     waitingFor: ['etcd in n-1 is unresponsive or has no leader'],
     containers: { ...healthyCluster.containers, 1: container(1, { etcd: unresponsive }) },
   };

@@ -70,7 +70,8 @@ function factsOf(containers: string, leader: number | null, epoch: number, host:
     leader: leader === null ? null : { taskId: taskOf(leader), raftTerm: String(leader) },
     exposure: { epoch, container: host === null ? null : taskOf(host) },
     containers: Object.fromEntries(entries.entries()),
-    masters: { state: 'subscribed' },
+    tags: [],
+    masters: { tags: ['receivingHeartbeats'] },
     daemons: [{ leads: true }],
     // The gateway queues the probes during a short failover, so none fails.
     gateways: [{ answers: true }],

@@ -147,7 +147,8 @@ function cluster(leader: 0 | 1 | null, stage: 'healthy' | 'lost' | 'renamed'): P
     leader: leader === null ? null : { taskId: `demo-s${leader}-g1-i1`, memberId: 'm', raftTerm: String(2 + leader) },
     containers: Object.fromEntries(containers) as ClusterFacts['containers'],
     exposure: { epoch: 1, container: null },
-    masters: { state: 'connected.subscribed', addresses: [], leading: null },
+    tags: [],
+    masters: { tags: ['receivingHeartbeats'], addresses: [], leading: null },
     daemons: [],
     waitingFor: [],
   };

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import type { FeedEvent } from '#inspector/feed-format.ts';
 import { openRecording } from '#inspector/recording.ts';
+import { createNameConverter } from '../../../../src/inspector/former-names.ts';
 import { Store } from '#inspector/web/model/store.ts';
 import { storyOf } from '#inspector/web/model/story-lines.ts';
 import { withContainerLabels } from '../../../../src/domain/containers/container-labels.ts';
@@ -36,7 +37,12 @@ test('a swap of hostnames is one event, and every other new hostname has its own
 
 for (const release of ['8e28db5', 'ebfde5d', '27ab5502', '48c385b3', '1656fd76', 'a038f423', '4c919674', '4ac42b21'])
   test(`in a recording of ${release}, the killed leader keeps its name, and its successor takes it`, async () => {
-    const feed = await openRecording(join(import.meta.dirname, `../../../fixtures/recordings/${release}.recording.jsonl.gz`));
+    const feed = await openRecording(
+      join(import.meta.dirname, `../../../fixtures/recordings/${release}.recording.jsonl.gz`),
+      undefined,
+      0,
+      createNameConverter(),
+    );
     const store = new Store(new Map([...feed.definitions()].map((definition) => [definition.id, definition])));
     store.frame(feed.frameAt(feed.oldestSeq()) ?? assert.fail(), 0);
     for (const text of feed.textsAfter(feed.oldestSeq()) ?? []) store.add(JSON.parse(text) as FeedEvent);

@@ -21,7 +21,8 @@ async function planAgainst(context: TestContext, daemonVersion: string | undefin
   const changes: unknown[] = [];
   const server = createServer((request, response) => {
     const reply = (body: object): void => void response.end(JSON.stringify(body));
-    if (request.method === 'GET') return reply({ name: 'site', isLocal, version: daemonVersion, decisions: [], electionTimes: {} });
+    if (request.method === 'GET')
+      return reply({ name: 'site', isLocal, version: daemonVersion, containers: [], decisions: [], electionTimes: {} });
     void json(request).then((change) => {
       changes.push(change);
       reply({ rolloutId: null, from: { image: 'node:old' }, to: change, replace: [], warnings: [] });

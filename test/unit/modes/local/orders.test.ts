@@ -29,16 +29,16 @@ async function sendToStub(answer: { readonly state: string; readonly isTaken: bo
 }
 
 test('a command is posted with its arguments and accepted', async () => {
-  assert.deepEqual(await sendToStub({ state: 'serving', isTaken: true }), {
+  assert.deepEqual(await sendToStub({ state: 'managing', isTaken: true }), {
     sent: ['POST /v1/orders {"type":"agent.drain","hostname":"agent1"}'],
     end: undefined,
   });
 });
 
 test("a command that the daemon cannot accept now fails with the daemon's state", async () => {
-  const { end } = await sendToStub({ state: 'paused.holding', isTaken: false });
+  const { end } = await sendToStub({ state: 'paused.awaitingResume', isTaken: false });
   assert.equal((end as { code?: string }).code, 'REGENT_NOT_NOW');
-  assert.match(String(end), /paused\.holding/);
+  assert.match(String(end), /paused\.awaitingResume/);
 });
 
 test('a command fails with REGENT_NO_DAEMON if no daemon responds', async () => {

@@ -412,7 +412,7 @@ describe('a Mesos or ZooKeeper fault', () => {
     // Delay the daemon's resubscription, so that the round polls the masters in the meantime.
     let asked = 0;
     Object.assign(parts, {
-      daemon: () => Promise.resolve((asked += 1) < 8 ? { ...subscribed, state: 'serving; session.subscribing' } : subscribed),
+      daemon: () => Promise.resolve((asked += 1) < 8 ? { ...subscribed, tags: ['managing'] } : subscribed),
     });
     assert.deepEqual((await round(cluster, 'freeze-zookeeper')).failed, ['F5: master-0 and master-1 and master-2 led at the same time']);
   });

@@ -130,7 +130,7 @@ export class FakeCluster {
           const logged = this.events.map((event): EventLogEntry => ({ ...event, atMs: 0, firstMs: 0, times: 1 }));
           const decisions = [...logged, ...this.decisions];
           const { frameworkId } = this;
-          return Promise.resolve(pid === undefined ? null : { pid, state: 'serving; session.subscribed', frameworkId, decisions });
+          return Promise.resolve(pid === undefined ? null : { pid, tags: ['managing', 'subscribed'], frameworkId, decisions });
         },
       },
       tasks: () =>

@@ -8,8 +8,6 @@ import type { Store } from './store.ts';
 export interface DisplayHooks {
   /** The display name of an actor at a position in the store. */
   readonly sayActor: (store: Store, name: string, position: number) => string;
-  /** The name that an actor had in earlier releases of the program, which their links use. */
-  readonly formerName: (name: string) => string;
   /** A log entry's text, with the display names that applied when it was logged. */
   readonly saySentence: (store: Store, line: Pick<DecisionEvent, 'seq' | 'sentence' | 'displayNames'>) => string;
   /** Shortens the result of `saySentence` for a toast or a badge. */
@@ -28,7 +26,6 @@ export interface DisplayHooks {
 
 export const displayHooks: DisplayHooks = {
   sayActor: (_store, name) => name,
-  formerName: (name) => name,
   saySentence: (_store, { sentence }) => sentence,
   shorten: (_store, text) => text,
   cause: (_store, _line, processed) => processed,
