@@ -52,7 +52,7 @@ describe('a real cluster', { skip: process.getuid?.() !== 0 && 'needs root' }, (
     if (isOurs && existsSync(stateDir)) await run('./regent down --purge --force');
   });
 
-  test('a cell that follows the tutorial survives the killed leader', async () => {
+  test("the tutorial's variable survives the killed leader", async () => {
     await followTutorial(browser, { name, jupyterUrl, inspectorUrl }, run);
   });
 
@@ -69,7 +69,6 @@ describe('a real cluster', { skip: process.getuid?.() !== 0 && 'needs root' }, (
   describe('with kernels on the leader', () => {
     before(async () => {
       await run('./regent up --quiet');
-      await run('./regent apply --unset kernels');
     });
 
     test('notebooks, files and terminals work in JupyterLab', async () => {

@@ -15,10 +15,10 @@ const playerWidth = Math.round((playerArea.width * labArea.height) / playerArea.
 
 /** The steps that become frames, each with its caption. */
 const scenes: readonly (readonly [RegExp, string])[] = [
-  [/^At first/, 'The leader serves Jupyter, and a cell counts on a follower.'],
+  [/^At first/, 'The leader serves Jupyter, and a cell has set a variable there.'],
   [/has died|^etcd elects/, 'The leader is killed, and a follower takes over.'],
   [/^The route opens/, 'Jupyter is back at the same URL.'],
-  [/healthy again/, 'A replacement has joined. The cell has not missed a number.'],
+  [/healthy again/, 'A replacement has joined. The notebook has its variables back.'],
 ];
 
 /** Runs `killLeader`, and watches the failover. With `REGENT_PICTURES=1`, it also saves the animation. */

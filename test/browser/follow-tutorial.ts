@@ -4,11 +4,12 @@ import { join } from 'node:path';
 import type { Browser } from 'playwright-core';
 import { until } from '../support/deadline.ts';
 import { filmFailover } from './failover-animation.ts';
-import { awaitLastNumber, awaitMoreNumbers, capture, expectVerb, findLeader, screenshot, startCell } from './tutorial-steps.ts';
+import { expectVerb, findLeader, openNotebook, runCell } from './tutorial-steps.ts';
 import { Visitor } from './visitor.ts';
 
 const tutorial = readFileSync(join(import.meta.dirname, '../../docs/guides/tutorial.md'), 'utf8');
 export const commands: readonly string[] = tutorial.match(/(?<=^ {4})\.\/regent .+/gm) ?? [];
+const [firstCell = '', secondCell = ''] = tutorial.match(/(?<=```python\n)[^`]+(?=\n```)/g) ?? [];
 
 /**
  * Follows docs/guides/tutorial.md between its `up` and its `down`, and asserts what the page promises.
@@ -22,24 +23,25 @@ export async function followTutorial(
   const remaining = commands.slice(1, -1);
   const next = (verb: string): string => expectVerb(remaining.shift(), verb);
   await using lab = await browser.newPage({ viewport: { width: 1100, height: 560 } });
-  await startCell(lab, jupyterUrl, capture(/```python\n([^`]+)\n```/, tutorial));
-  await awaitMoreNumbers(lab);
+  await openNotebook(lab, jupyterUrl);
+  const before = await runCell(lab, 0, firstCell);
+  await lab.getByText('Variables saved').first().waitFor();
 
   // The daemon polls the kernels, so its status lags behind the page.
   const status = next('status');
-  const report = await until('status shows a busy kernel', async () => /^.*1 \(1 busy\)/ms.exec(await run(status))?.[0], 60_000, 500);
-  assert.match(report, new RegExp(`^Cluster +${name}: healthy$`, 'm'));
-  assert.match(report, new RegExp(`^${name}-[12] .*1 \\(1 busy\\)`, 'm'));
+  const leaderWithKernel = new RegExp(`^Cluster +${name}: healthy$[^]*^${name}-0 .* 1 *$`, 'm');
+  await until('status shows a kernel on the leader', async () => leaderWithKernel.test(await run(status)), 60_000, 500);
 
   await using inspector = await Visitor.open(browser, inspectorUrl, { reducedMotion: 'reduce' });
   await findLeader(inspector, name);
   assert.match(await filmFailover(lab, inspector, () => run(next('chaos'))), /-0 \(s\d-i\d+\).*downtime \d+ ms.* failed requests/);
   inspector.assertClean();
 
-  await awaitMoreNumbers(lab);
-  await run(next('ssh'));
-  const last = await awaitLastNumber(lab);
-  assert.match(await run(next('ssh')), new RegExp(`^counted to ${last}$`, 'm'));
-  await screenshot(lab, 'notebook');
+  await lab.getByText('Its variables are back').first().waitFor();
+  const after = await runCell(lab, 1, secondCell);
+  assert.equal(after.number, before.number);
+  assert.notEqual(after.container, before.container);
+  assert.equal(await lab.locator('.jp-Dialog').count(), 0, 'the page shows no dialog');
+  assert.match(await run(next('ssh')), new RegExp(`^${before.number}$`, 'm'));
   assert.deepEqual(remaining, [], 'every command of the page has run');
 }

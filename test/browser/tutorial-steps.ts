@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import type { Locator, Page } from 'playwright-core';
+import type { Page } from 'playwright-core';
 import { until } from '../support/deadline.ts';
 import { savePicture, savesPictures } from '../support/pictures.ts';
 import type { Visitor } from './visitor.ts';
@@ -35,38 +35,23 @@ export async function screenshot(page: Page, name: string): Promise<void> {
   await savePicture(page, `tutorial-${name}`);
 }
 
-const firstCell = (page: Page): Locator => page.locator('.jp-Notebook .jp-Cell').first();
-
-export async function startCell(page: Page, url: string, source: string): Promise<void> {
+export async function openNotebook(page: Page, url: string): Promise<void> {
   page.setDefaultTimeout(timeoutMs);
   await page.goto(url, { waitUntil: 'commit' });
   await page.locator('.jp-LauncherCard[data-category="Notebook"]', { hasText: 'Python 3' }).first().click();
+}
+
+/** Runs `source` in a cell of the open notebook, and returns the number and the container that it prints. */
+export async function runCell(page: Page, index: number, source: string): Promise<{ number: string; container: string }> {
   // JupyterLab drops a cell that runs before the kernel is connected.
   await page.getByText('Python 3 (ipykernel) | Idle').first().waitFor();
-  await firstCell(page).locator('.cm-content').fill(source);
+  const cell = page.locator('.jp-Notebook .jp-Cell').nth(index);
+  await cell.locator('.cm-content').click();
+  await cell.locator('.cm-content').fill(source);
   await page.keyboard.press('Shift+Enter');
-}
-
-async function readNumbers(page: Page): Promise<readonly number[]> {
-  const text = (await firstCell(page).locator('.jp-OutputArea-output').allTextContents()).join('');
-  return text.split(/\s+/).filter(Boolean).map(Number);
-}
-
-export async function awaitMoreNumbers(page: Page): Promise<void> {
-  const { length } = await readNumbers(page);
-  await until('the cell prints another number', async () => (await readNumbers(page)).length > length, timeoutMs, 200);
-}
-
-/** Waits for the end of the cell, asserts that it showed every number once and no dialog, and returns the last number. */
-export async function awaitLastNumber(page: Page): Promise<number> {
-  await firstCell(page).getByText('[1]:').waitFor();
-  const numbers = await readNumbers(page);
-  assert.deepEqual(
-    numbers,
-    numbers.map((_, k) => k + 1),
-  );
-  assert.equal(await page.locator('.jp-Dialog').count(), 0, 'the page shows no dialog');
-  return numbers.length;
+  const readOutput = async (): Promise<string> => (await cell.locator('.jp-OutputArea-output').allTextContents()).join('\n');
+  const printed = await until('the cell prints its number', async () => /^(\d+) in (\S+)$/m.exec(await readOutput()), timeoutMs, 200);
+  return { number: printed[1] ?? '', container: printed[2] ?? '' };
 }
 
 export async function findLeader(visitor: Visitor, cluster: string): Promise<void> {

@@ -32,7 +32,9 @@ before(async () => {
 });
 after(() => cleanup.disposeAsync());
 
-test('the tutorial works', slow, async () => {
+test('the tutorial works', slow, async (t) => {
+  await regent('apply', '--kernels', 'leader');
+  t.after(() => regent('apply', '--kernels', 'spread'));
   await using browser = await openBrowser();
   await followTutorial(browser, JSON.parse(await regent('up', '--json')), (line) => runAsReader(name, line));
 });

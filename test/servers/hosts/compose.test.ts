@@ -57,7 +57,6 @@ describe('Docker Compose', { skip: process.getuid?.() !== 0 && 'needs root' }, (
   });
 
   test('the tutorial works at the printed URLs, and C1 to C9 hold afterwards', async () => {
-    await regent('apply --kernels spread');
     await using browser = await openBrowser();
     await followTutorial(browser, { name, jupyterUrl, inspectorUrl }, (command) => regent(command.replace('./regent ', '')));
     await regent('up --quiet');
@@ -87,7 +86,7 @@ describe('Docker Compose', { skip: process.getuid?.() !== 0 && 'needs root' }, (
 
   test('the next up has the files, the token and the last key', async () => {
     assert.ok((await up()).includes(jupyterUrl));
-    assert.match(await download('result.txt'), /^counted to \d+/);
+    assert.match(await download('result.txt'), /^\d+\n$/);
     assert.match(await regent('ssh regent-1 -- etcdctl get greeting'), /^hello$/m);
   });
 
