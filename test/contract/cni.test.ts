@@ -19,7 +19,7 @@ import { reportLine, reportTotal } from './report.ts';
 const settledWithinMs = 5_000;
 
 /**
- * What the adapter or the embedded programs do instead of a recorded step. docs/internals/stand-ins.md#embedded-calico gives the reasons.
+ * What the adapter or the embedded programs do instead of a recorded step. src/stand-ins/README.md#embedded-calico gives the reasons.
  */
 const intended: Readonly<Record<string, (recorded: Facts) => Partial<Facts>>> = {
   '06-create-again': () => ({ exitCode: 0 }),
@@ -250,7 +250,7 @@ describe("the CNI plugins match the recordings of Calico's own", { skip: canRun 
   });
 
   test('the intended differences are those that the documentation lists', () => {
-    const text = readFileSync(join(import.meta.dirname, '../../docs/internals/stand-ins.md'), 'utf8');
+    const text = readFileSync(join(import.meta.dirname, '../../src/stand-ins/README.md'), 'utf8');
     assert.deepEqual(
       [...text.matchAll(/^\| (\d\d-[a-z-]+)/gm)].map(([, name]) => name),
       Object.keys(intended),

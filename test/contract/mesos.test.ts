@@ -187,7 +187,7 @@ describe('the embedded Mesos responds like the recorded one', () => {
   });
 
   test('the intended differences match the documentation', () => {
-    const text = readFileSync(join(import.meta.dirname, '../../docs/internals/stand-ins.md'), 'utf8');
+    const text = readFileSync(join(import.meta.dirname, '../../src/stand-ins/README.md'), 'utf8');
     assert.deepEqual(
       [...text.matchAll(/^\| (\w+\/\d\d-[a-z_-]+)/gm)].map(([, name]) => name),
       Object.keys(intendedDifferences),

@@ -1,5 +1,5 @@
 /**
- * Intended differences between the embedded and the recorded Mesos, as explained in docs/internals/stand-ins.md#embedded-mesos. They are
+ * Intended differences between the embedded and the recorded Mesos, as explained in src/stand-ins/README.md#embedded-mesos. They are
  * removed from both sides before the comparison.
  */
 import type { Message } from '../../../src/protocols/mesos/codec.ts';
