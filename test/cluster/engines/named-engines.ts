@@ -1,6 +1,6 @@
 /**
  * Starts the Mesos and the Calico that the environment names for the test cluster, as
- * docs/operations/mesos-and-calico.md#use-them-in-a-local-cluster tells a user to.
+ * src/modes/local/README.md#use-the-real-mesos-and-calico tells a user to.
  */
 import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';

@@ -13,6 +13,7 @@ const pages = [
   'README.md',
   'README.zh-CN.md',
   'CONTRIBUTING.md',
+  ...['gateway', 'machines', 'modes/external', 'modes/local', 'modes/servers'].map((folder) => `src/${folder}/README.md`),
   ...readdirSync(join(root, 'docs'), { recursive: true }).map((name) => `docs/${String(name)}`),
 ];
 /** The launcher passes these commands to the test runner, so the CLI does not define their options. */

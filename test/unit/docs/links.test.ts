@@ -7,7 +7,8 @@ import { test } from 'node:test';
 const root = join(import.meta.dirname, '../../..');
 const read = (file: string): string => readFileSync(join(root, file), 'utf8');
 const withoutFences = (text: string): string => text.replaceAll(/^```[\s\S]*?^```/gm, '');
-const pages = globSync(['*.md', '{docs,src,statecharts}/**/*.md', '{bench,image,test}/README.md', 'packages/*/*.md'], { cwd: root });
+const patterns = ['*.md', '{docs,src,statecharts}/**/*.md', '{bench,container,image,test}/README.md', 'packages/*/*.md'];
+const pages = globSync(patterns, { cwd: root });
 
 interface Link {
   /** Relative to the repository's root. */
