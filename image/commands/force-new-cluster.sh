@@ -44,7 +44,7 @@ fi
 touch $request $unfinished
 trap 'rm -f $request' EXIT
 
-# SIGTERM first: the latest commit index is in memory, and an image of an earlier release discards the entries above the one on disk.
+# SIGTERM first: the latest commit index is in memory, and the image of 0.8.0 discards the entries above the one on disk.
 sv down etcd
 await_exit || { sv kill etcd; await_exit; }
 # `once` until it leads: a failed start must not stop the container, which holds the only copy.

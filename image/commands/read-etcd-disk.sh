@@ -1,5 +1,5 @@
 #!/bin/bash
-# Prints how many MiB a recovery lacks, and then the position of the member's log. An image of an earlier release cannot read the log.
+# Prints how many MiB a recovery lacks, and then the position of the member's log. The image of 0.8.0 cannot read the log.
 . ./etcd-space.sh
 missing_mib
 cd /usr/lib/regent/python && timeout 8 python3 -BSE -m regent_jupyter.etcd.logs own 2>/dev/null

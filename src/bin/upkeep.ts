@@ -18,7 +18,6 @@ import { scheduleInfraEtcdSnapshots } from '../modes/local/control-plane/infra-e
 import { certifiedInfraEtcdOf } from '../modes/local/control-plane/infra-etcd.ts';
 import { startDiskGuard } from '../modes/local/upkeep/disk-guard.ts';
 import { keepEtcdPrioritized } from '../modes/local/host/cpu-priority.ts';
-import { journalOf } from '../modes/local/host/journal.ts';
 import { startHostReconciler } from '../modes/local/upkeep/host-reconciler.ts';
 import { startRouteReconciler } from '../modes/local/network/routes.ts';
 import { followEgressPolicy } from '../adapters/egress/router/service.ts';
@@ -34,7 +33,7 @@ const docker = createDockerEngine(cluster.dockerHost);
 const nodes = cluster.agents.map(({ name }) => name);
 const linksOf = (node: string): ReturnType<typeof agentLinks> => agentLinks(cluster, node);
 
-keepEtcdPrioritized(cluster.name, journalOf(cluster.name));
+keepEtcdPrioritized(cluster.name);
 startRouteReconciler(cluster, (why) => fail(why, 1));
 startHostReconciler(cluster, report);
 watchPendingChange(cluster.name);

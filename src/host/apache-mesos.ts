@@ -68,7 +68,6 @@ export function executorWrapper(executor: string): string {
     // The container sees only the child `leaf` of its cgroup.
     '  leaf=/sys/fs/cgroup$(sed -n "s/^0:://p" /proc/self/cgroup)',
     '  echo +memory >"${leaf%/leaf}/cgroup.subtree_control" || exit',
-    // An image from 0.3.0 or earlier does not set this limit itself.
     '  echo "$((REGENT_MEMORY_MIB * 1048576))" >"$leaf/memory.max" || exit',
     'fi',
     'for word; do',

@@ -32,7 +32,7 @@ export interface PollResult {
 
 /**
  * The jobs' ledger on the share and their processes, both reached through a container. Calls fail as those of `NodeShell` do, and with
- * `REGENT_OLDER_CONTAINERS` if the image has no jobs. A call that fails may still take effect.
+ * `REGENT_OLDER_CONTAINERS` if the job service does not listen. A call that fails may still take effect.
  */
 export interface JobStore {
   /** Milliseconds since the epoch. This clock can step in either direction. */

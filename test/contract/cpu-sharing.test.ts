@@ -14,7 +14,6 @@ import {
 } from '../../src/modes/local/host/cgroups.ts';
 import { servicesFolder } from '../../src/modes/local/description.ts';
 import { prioritizeEtcd } from '../../src/modes/local/host/cpu-priority.ts';
-import { Journal } from '../../src/modes/local/host/journal.ts';
 import { terminateProcesses } from '../../src/modes/local/host/processes.ts';
 import { awaitReady } from '../../src/modes/local/host/service-logs.ts';
 import {
@@ -75,16 +74,15 @@ describe("a local cluster's processes", { skip: skipUnless(process.getuid?.() ==
     for (const service of all) await start(context, service);
     await until('they run', () => all.map((service) => procFile(service, 'comm')).join('') === 'etcd\netcd\nsleep\n');
     const original = procFile('etcd', 'cgroup');
-    const journal = new Journal(join(runDir, 'journal'));
 
     const withMemory = join(runDir, 'cpu,memory');
     mkdirSync(join(withMemory, `regent-${name}`), { recursive: true });
     writeFileSync(join(withMemory, `regent-${name}/cgroup.procs`), `${servicePid(services, 'etcd')}\n`);
     writeFileSync(join(withMemory, `regent-${name}/memory.stat`), '');
-    for (const version of [1, 2] as const) prioritizeEtcd(name, journal, [{ path: withMemory, version, hasCpu: true }]);
+    for (const version of [1, 2] as const) prioritizeEtcd(name, [{ path: withMemory, version, hasCpu: true }]);
     assert.ok(!existsSync(join(withMemory, etcdCgroup(name))));
 
-    prioritizeEtcd(name, journal);
+    prioritizeEtcd(name);
     const moved = original.replace(/^(\d+:cpu[:,].*)regent-.*\/services$/m, `$1${etcdCgroup(name)}`);
     assert.deepEqual(
       all.map((service) => procFile(service, 'cgroup')),
@@ -93,8 +91,7 @@ describe("a local cluster's processes", { skip: skipUnless(process.getuid?.() ==
     if (cpuV1 === undefined) return;
     assert.notEqual(moved, original);
     assert.equal(readFileSync(join(cpuV1.path, etcdCgroup(name), 'cpu.shares'), 'utf8'), '200000\n');
-    await stopService(services, 'etcd');
-    await until('the journal has removed the cgroup', () => journal.undo(false).then(() => cgroupFolders(etcdCgroup(name)).length === 0));
+    assert.ok(cgroupsOf(name).includes(etcdCgroup(name)), '`down` removes it');
   });
 
   test('a service that is still working is awaited beyond its timeout', async (context) => {

@@ -157,15 +157,11 @@ function cases(): void {
     provision: (container) => shell.provision(container, { expectedFingerprint: null, keepsJupyter: true }, never),
   }));
 
-  test("in an earlier image, a user who links their public key to root's gets no certificate, and provisioning succeeds", ci, async () => {
-    first.real.inside('cd /home/regent/.ssh && mv /etc/ssh/ssh_user_regent.pub kept && ln -sf /root/.ssh/id_ed25519.pub id_ed25519.pub');
+  test("a user who links their public key to root's still gets a certificate for their own", ci, async () => {
+    first.real.inside('cd /home/regent/.ssh && mv id_ed25519.pub kept && ln -s /root/.ssh/id_ed25519.pub id_ed25519.pub');
     await shell.provision(first, { expectedFingerprint: null, keepsJupyter: true }, never);
-    assert.match(first.real.inside('cat /etc/ssh/ssh_user_regent-cert.pub'), /there is no public key/);
-    assert.equal(logIn(first, 'root', 'c-1'), 'root');
     first.real.inside('cd /home/regent/.ssh && mv kept id_ed25519.pub');
-    await shell.provision(first, { expectedFingerprint: null, keepsJupyter: true }, never);
     bothLogIn();
-    first.real.inside('mv /home/regent/.ssh/id_ed25519.pub /etc/ssh/ssh_user_regent.pub');
   });
 
   test('certificates are renewed after half their lifetime', async () => {

@@ -367,9 +367,8 @@ export class NotebookRuns {
     return this.losses.process.variables === 'pending' && Boolean(this.context.sessionContext.session?.kernel);
   }
 
-  /** A server of 0.4.0 sends no path, and reports only the runs of the requested one. */
-  #isOfOtherPath({ path }: Partial<Run>): boolean {
-    return path !== undefined && path !== this.context.path;
+  #isOfOtherPath({ path }: Run): boolean {
+    return path !== this.context.path;
   }
 
   /** Filters the runs of other paths. If one run of a path belongs to this notebook, all runs of that path are kept. */

@@ -49,8 +49,6 @@ export async function readHostFiles(
       ? pickValues(valuesOf(effective), ({ fallback }, value) => value !== String(fallback))
       : { ...saved.settings, ...unsavedChanges(effective, saved) }),
     nodes: String(effective.nodes),
-    // Release 0.6.0 ignores `defaults`, and would restore the cluster with only the proxy.
-    ...(effective.egressMode === 'routed' && { 'egress-mode': 'routed' }),
   };
 
   const settingFiles: Record<string, string> = {};

@@ -5,8 +5,6 @@ import { connect, type SshOptions } from '../ssh/connection.ts';
 import { acrossReload } from '../ssh/reload.ts';
 
 const program = '/usr/lib/regent/python/regent_backup.py';
-/** Python's exit status if it cannot open the program. */
-const programMissing = 2;
 /** Failures that another attempt avoids. GlusterFS and NFS can fail a read of a file that another client replaces at that moment. */
 const replacedMeanwhile = /(: Stale file handle|^the packages changed while they were read)$/;
 
@@ -33,8 +31,6 @@ export async function* archiveFromNode(
     const [[status]] = (await ended) as [[number | null | undefined], unknown];
     const lastLine = stderr.trim().split('\n').at(-1) ?? '';
     if (status === 0) return (JSON.parse(lastLine) as readonly unknown[]).forEach((warning) => warn(String(warning)));
-    if (status === programMissing)
-      throw new RegentError('REGENT_OLDER_CONTAINERS', 'the node image is too old for backups', { next: 'Run `./regent upgrade`.' });
     const reason = typeof status === 'number' ? lastLine.slice(-300) : 'the container or its backup process stopped';
     const code = replacedMeanwhile.test(reason) ? 'REGENT_BACKUP_STALE_FILE' : 'REGENT_BACKUP_INCOMPLETE';
     throw new RegentError(code, `cannot read all of the cluster's data: ${reason}`, {

@@ -73,7 +73,6 @@ export function createCredentials(
     ...trust.filesFor(node, keys),
     // Key and certificate share a file, because etcd may read them at any moment and must get a matching pair.
     { path: etcdFiles.own, text: options.etcdAuthority.issueMember(node), mode: '400', owner: 'etcd' },
-    // Members that an earlier release started still use this file as their server certificate.
     { path: etcdFiles.root, text: options.etcdAuthority.issueMember(node, rootAccount), mode: '400', owner: 'etcd' },
   ];
 

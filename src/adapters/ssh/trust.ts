@@ -89,7 +89,7 @@ export function createTrust({ clusterName, names, authority, now = Date.now }: T
         hostCertificate(node, keys),
         { path: '/etc/ssh/ssh_known_hosts', text: lines(authority.hostCas.map((key) => `@cert-authority * ${key}`)), mode: '644' },
         { path: '/etc/ssh/ssh_user_root-cert.pub', text: lines([certificateOf('root', rootKey)]), mode: '644' },
-        { path: '/etc/ssh/ssh_user_regent-cert.pub', text: lines([orPlaceholder(() => certificateOf('regent', regentKey))]), mode: '644' },
+        { path: '/etc/ssh/ssh_user_regent-cert.pub', text: lines([certificateOf('regent', regentKey)]), mode: '644' },
         { path: '/root/.ssh/authorized_keys', text: authorizedKeys(), mode: '600' },
       ];
     },
@@ -113,15 +113,3 @@ export function createTrust({ clusterName, names, authority, now = Date.now }: T
 
 /** An earlier release issued certificates with these key ids and neither serial nor expiry, so they are revoked by id. */
 const legacyCertificateKinds = ['user', 'host'];
-
-/**
- * Returns the certificate, or a placeholder if it cannot be issued. If the user's key is corrupt, only that user's logins to other
- * containers fail; the installation still succeeds.
- */
-function orPlaceholder(certificate: () => string): string {
-  try {
-    return certificate();
-  } catch {
-    return '# there is no public key in /home/regent/.ssh/id_ed25519.pub';
-  }
-}

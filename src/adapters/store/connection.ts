@@ -12,7 +12,7 @@ export interface ClusterStoreOptions {
   readonly clusterName: string;
   /** The file with the 32-byte key that encrypts the secrets. It is created with mode 0600 if it is missing. */
   readonly keyFile: string;
-  /** Never creates or migrates the key file or a secret: a daemon of an earlier release may be using them. */
+  /** Never creates or migrates the key file or a secret: the daemon that uses them may not know the new format. */
   readonly readOnly?: boolean;
   /** The daemon that becomes active records this in the store's format. */
   readonly hasLogins?: boolean;

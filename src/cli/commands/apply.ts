@@ -1,4 +1,3 @@
-import { unsupportedByDaemon } from '../../api/errors.ts';
 import { abortRollout, applyChange } from '../../api/routes/rollout.ts';
 import { differences } from '../../domain/changes/changes.ts';
 import { UsageError } from '../../domain/errors.ts';
@@ -21,7 +20,6 @@ export async function apply(options: ApplyOptions, output: Output): Promise<numb
   const { change, expected, hostChanges = [], execute } = await cluster.changeRequest(options, output);
   const isDryRun = options.dryRun === true;
   const plan = await cluster.api.call(applyChange, { ...change, expected, dryRun: true });
-  if (change.egress !== undefined && plan.to.egress === undefined) throw unsupportedByDaemon();
   const hasChanges = plan.rolloutId !== null || differences(plan.from, plan.to).length > 0 || hostChanges.length > 0;
   if (!output.json) output.out(`${[hasChanges ? 'Plan:' : 'Nothing to change.', ...hostChanges, ...describePlan(plan)].join('\n  ')}\n`);
 

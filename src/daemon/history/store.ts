@@ -1,4 +1,4 @@
-/** The failover history in the infra etcd. It is stored like a secret, because those outlive `down`, and earlier releases keep them. */
+/** The failover history in the infra etcd. It is stored like a secret, because those outlive `down`. */
 import { setTimeout as delay } from 'node:timers/promises';
 import { withFailovers, type Failover } from '../../domain/monitoring/failovers.ts';
 import { Queues } from '../../domain/queues.ts';

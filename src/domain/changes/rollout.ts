@@ -76,10 +76,7 @@ export function launchSpec(configured: ContainerSpec, rollout: Rollout | undefin
   return oldMembers.length === size - 1 ? rollout.to : rollout.from;
 }
 
-/**
- * Whether the rollout must replace the container. An earlier release recorded no spec. Its containers are replaced by a rollout, and kept
- * by a rollback.
- */
+/** Whether the rollout must replace the container. One whose spec is unknown is replaced by a rollout, and kept by a rollback. */
 function isOutdated(rollout: Rollout, { spec }: Pick<Container, 'spec'>): boolean {
   if (isAdvancing(rollout)) return !isSameSpec(spec, rollout.to);
   return rollout.phase === 'rollingBack' && spec !== undefined && !isSameSpec(spec, rollout.from);

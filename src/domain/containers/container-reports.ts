@@ -27,7 +27,7 @@ export interface ContainerReport {
   readonly containerId: string | null;
   readonly replaces: string | null;
   readonly etcdStarted: boolean;
-  /** Absent before the launch, after the loss of a container that may never have been launched, and if an earlier release launched it. */
+  /** Absent before the launch, after the loss of a container that may never have been launched, and if its intent has none. */
   readonly spec?: ContainerSpec;
   /** Set if it is stopped for a planned change, not for a failure. */
   readonly isEvicted?: true;

@@ -93,7 +93,7 @@ export function classify(
     log,
     usage: member.lacksShare && usage === 'unused' ? 'unknown' : usage,
     role: roleOf(seen, listed),
-    // Release 0.7.0 stored no survivor.
+    // Without a stored survivor, no other member has superseded this one.
     rebuild: isRebuilding(seen) ? (chosen === null || chosen.taskId === taskId ? 'resumable' : 'superseded') : 'none',
     clusterId: status?.clusterId ?? view?.clusterId ?? log?.clusterId ?? null,
     isSoleVoter: status !== undefined && canLose(view?.members ?? [], [taskId], []),

@@ -1,6 +1,6 @@
 /**
- * Daemons of releases 8e28db5 and ebfde5d report events as text only. Their wording is frozen, so the events that commands wait for can be
- * converted when their status is read.
+ * The recordings of 0.1.0 have events as text only. Their wording is frozen, so the events that explain an outage can be converted when a
+ * recording is read.
  */
 import { createEvent, type RegentEvent } from './catalog.ts';
 

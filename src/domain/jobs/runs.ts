@@ -73,7 +73,7 @@ export function compacted(job: Job): Job {
   }
   const ended = Map.groupBy(
     merged.filter((run) => !isActive(run)),
-    // Ad hoc runs must not displace regular results, and a third group would exceed the number of records that 0.6.0 accepts.
+    // Ad hoc runs must not displace regular results, and a third group would exceed the number of records that `parseJob` accepts.
     ({ key, isAdHoc }) => key === null || isAdHoc === true,
   );
   const expired = new Set([...ended.values()].flatMap((runs) => runs.slice(0, -job.keep)));

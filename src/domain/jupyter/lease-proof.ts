@@ -2,8 +2,7 @@
  * A Jupyter's statement that its container holds the serving lease. `lease/proof.py` is the container's side.
  *
  * Addresses are reused, so each new connection needs a further proof before it carries a request. A gateway in failsafe mode closes its
- * route while there is no proof: with an older node image, or if Jupyter's process is frozen for about 2 s. One that restarts during the
- * outage has no route.
+ * route while there is no proof, as when Jupyter's process is frozen for about 2 s. One that restarts during the outage has no route.
  */
 import { parseObject, type JupyterRoute } from './jupyter-route.ts';
 import { servingLeaseMs } from './serving-lease.ts';
@@ -19,7 +18,7 @@ export interface LeaseProof {
   readonly remainingMs: number;
 }
 
-/** Parses a lease proof. Returns `null` if the text is not a valid proof, such as the error page of an older node image. */
+/** Parses a lease proof. Returns `null` if the text is not a valid proof, such as an error page. */
 export function parseLeaseProof(text: string): LeaseProof | null {
   const { container, remainingMs } = parseObject(text);
   if (typeof container !== 'string' || typeof remainingMs !== 'number') return null;

@@ -6,8 +6,7 @@ import type { Settings } from './table.ts';
 const next = 'Choose another port.';
 
 /**
- * Checks the listeners' ports for conflicts. Does not compare `listen` with `inspect`, because earlier releases accepted the same address
- * for both.
+ * Checks the listeners' ports for conflicts. `listen` and `inspect` may have the same address, which saved settings can hold.
  * @throws {UsageError} if a port of `metrics` or `api-listen` does not exist, or belongs to another listener
  */
 export function requireDistinctPorts({ metrics, standbys, listen, inspect, apiListen }: Settings): void {

@@ -81,7 +81,7 @@ export class SealedCookie<T extends { readonly expiresMs: number }> {
       return `${prefix}${this.#name}=${text}; Path=${path}; Max-Age=${seconds}; HttpOnly; SameSite=${this.#sameSite}`;
     };
     if (!isSecure) return [line('', value)];
-    // Release 0.5.0 set no prefix.
+    // `read` also accepts the cookie without a prefix, so it must not outlast this one.
     return [line(path === '/' ? '__Host-' : '__Secure-', value), line('', null)].map((each) => `${each}; Secure`);
   }
 }

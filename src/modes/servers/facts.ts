@@ -39,8 +39,6 @@ export interface Facts {
   readonly isInstalled: boolean;
   /** The clusters of other names that are installed on the host. */
   readonly otherClusters: readonly string[];
-  /** Whether an earlier release has enabled IP forwarding, and has not restricted it to the cluster's traffic. */
-  readonly hasOpenForwarding: boolean;
   readonly record: HostRecord | null;
   readonly secrets: Secrets;
 }
@@ -83,7 +81,6 @@ export function parseFacts(output: string, recordName: string): Omit<Facts, 'clo
     hasUnfinishedPackages: one('installing') === 'yes',
     isInstalled: one('installed') === 'yes',
     otherClusters: all('other-cluster'),
-    hasOpenForwarding: one('open-forwarding') === 'yes',
     record: all('record').length === 0 ? null : parseRecord(fromBase64(one('record')), recordName),
     secrets: parseSecrets(fromBase64(one('secrets'))),
   };

@@ -31,7 +31,6 @@ interface FileHistory {
 type Fields = Readonly<Record<string, unknown>>;
 
 const maxResponseLength = 64 * 2 ** 20;
-const commandNotFound = 127;
 
 export async function listVersions(leader: Login, path: string): Promise<FileHistory> {
   const { enabled, versions } = await call(leader, 'GET', 'versions', { path });
@@ -66,8 +65,6 @@ async function call(leader: Login, method: string, route: string, query: Readonl
   const exitCode = await withLogin(leader, 'ssh', args, (part) => {
     if (text.length < maxResponseLength) text += part;
   });
-  if (exitCode === commandNotFound)
-    throw new RegentError('REGENT_OLDER_CONTAINERS', "the leader's image keeps no versions", { next: 'Run `./regent upgrade`.' });
   if (exitCode !== 0) throw failure(`the request to the leader failed with exit status ${exitCode}`);
   const { status, body } = parseResponse(text);
   if (status === 200) return fieldsOf(body);

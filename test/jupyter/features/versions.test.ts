@@ -108,11 +108,9 @@ function cases(): void {
     assert.deepEqual([...restored, server.read('back/a'), server.read('removed')], ['stored', 'linked', 'deleted', 'saved last']);
   });
 
-  test('the command reports a stopped Jupyter and an image without history', async () => {
+  test('the command reports a stopped Jupyter', async () => {
     server.container.inside('sv -w 60 force-stop jupyter || true');
     await assert.rejects(regent([]), { code: 'REGENT_VERSIONS_FAILED', message: /did not answer/ });
-    server.container.inside('rm /usr/lib/regent/versions');
-    await assert.rejects(regent([]), { code: 'REGENT_OLDER_CONTAINERS' });
   });
 }
 

@@ -296,13 +296,3 @@ test("an earlier release's Node is replaced at the path that its running process
   assert.equal((await checkout.run(['status'])).stdout, 'node: status\n');
   assert.match(readFileSync(join(bin, 'node'), 'utf8'), /node: /);
 });
-
-test('the modules of 0.5.0 no longer count as installed once their Node is replaced', async () => {
-  using checkout = new FakeCheckout();
-  const stamp = join(checkout.root, 'node_modules/.regent-lock.json');
-  mkdirSync(join(checkout.root, 'node_modules/node'), { recursive: true });
-  writeFileSync(stamp, 'the lock file of 0.5.0');
-  checkout.program('npm', 'exit 1');
-  assert.equal((await checkout.run(['status'])).code, 3);
-  assert.ok(!existsSync(stamp));
-});

@@ -105,7 +105,7 @@ def _set_autoreload(_module: object, state: dict[str, object]) -> None:
 
 
 # The module, a getter and a setter. The first two come first because imports depend on them.
-# None is the default and is not stored, because 0.3.0 lists a setting that it does not know as lost.
+# None is the default and is not stored.
 SETTINGS: dict[str, tuple[str, Callable[[Any], object], Callable[[Any, Any], object]]] = {
     "working directory": ("os", lambda m: m.getcwd(), lambda m, value: m.chdir(value)),
     "sys.path": ("sys", lambda m: to_stored(m.path), _set_path),

@@ -13,7 +13,6 @@ import { prioritizeEtcd } from '../host/cpu-priority.ts';
 import { repairInfraEtcd } from './infra-etcd-snapshot.ts';
 import { enableInfraEtcdAuth, createLogins } from './infra-etcd-users.ts';
 import { certifiedInfraEtcdOf, infraEtcdOf, infraTlsFiles, createInfraCertificates } from './infra-etcd.ts';
-import { journalOf } from '../host/journal.ts';
 import { createMesosCredentials } from './mesos-credentials.ts';
 import { awaitReady, retryUnanswered } from '../host/service-logs.ts';
 import { addService, startService } from '../host/services.ts';
@@ -125,7 +124,7 @@ export async function startControlPlane(cluster: LocalCluster, services: string)
 export async function startCalico(cluster: LocalCluster, services: string, settings: LocalSettings): Promise<void> {
   await awaitReady(cluster, 'infra-etcd', () => createCalicoDatastore(cluster.infraEtcd, 2_000).answers(), 30_000);
   // The upkeep service, which does this from then on, is not running yet.
-  prioritizeEtcd(cluster.name, journalOf(cluster.name));
+  prioritizeEtcd(cluster.name);
   await retryUnanswered(cluster, () => enableInfraEtcdAuth(cluster, etcdctlOf(settings), certifiedInfraEtcdOf(cluster, 'root')));
   await retryUnanswered(cluster, () => initializeCalicoDatastore(cluster));
   await Promise.all(['upkeep', ...cluster.agents.map(({ name }) => `felix-${name}`)].map((name) => startService(services, name)));

@@ -10,7 +10,6 @@ import { regentUid } from '../../../host/owned-folder.ts';
 import { attempt } from '../../../util/attempt.ts';
 import { tryRead } from '../../../util/files.ts';
 import { clusterCgroup, etcdCgroup, hierarchies, servicesCpuCgroup, type Hierarchy } from './cgroups.ts';
-import type { Journal } from './journal.ts';
 
 /** Close to the maximum of `cpu.shares`, whose default is 1024. */
 const highWeight = '200000';
@@ -21,28 +20,28 @@ const checkIntervalMs = 4_000;
 const confiningFile = /^(memory|freezer|pids|devices|cpuset)\./;
 
 /** Prioritizes the cluster's present and future etcd processes, until this process exits. */
-export function keepEtcdPrioritized(name: string, journal: Journal): void {
+export function keepEtcdPrioritized(name: string): void {
   const mounted = hierarchies();
-  const check = (): void => prioritizeEtcd(name, journal, mounted);
+  const check = (): void => prioritizeEtcd(name, mounted);
   check();
   setInterval(check, checkIntervalMs);
 }
 
 /** Moves the infra etcd and the containers' members into a cgroup with a high weight. etcd has no children that could inherit it. */
-export function prioritizeEtcd(name: string, journal: Journal, mounted = hierarchies()): void {
+export function prioritizeEtcd(name: string, mounted = hierarchies()): void {
   const root = separateCpuHierarchy(name, mounted);
   if (root === undefined) return;
   const files = globSync([clusterCgroup(name), servicesCpuCgroup(name)].map((group) => join(root, group, '**/cgroup.procs')));
   for (const pid of files.flatMap((file) => tryRead(file)?.match(/\d+/g) ?? []).filter(isOwnEtcd)) {
     // The process may have exited, or a host that is itself a container may refuse. The daemon reports a starved member.
-    attempt(() => writeFileSync(createWeighted(root, etcdCgroup(name), highWeight, journal), pid));
+    attempt(() => writeFileSync(createWeighted(root, etcdCgroup(name), highWeight), pid));
   }
 }
 
 /** Returns the `cgroup.procs` files that give the services their own weight. Containers leave that cgroup when they start. */
-export function prioritizeServices(name: string, journal: Journal, mounted = hierarchies()): readonly string[] {
+export function prioritizeServices(name: string, mounted = hierarchies()): readonly string[] {
   const root = separateCpuHierarchy(name, mounted);
-  return root === undefined ? [] : (attempt(() => [createWeighted(root, servicesCpuCgroup(name), servicesWeight, journal)]) ?? []);
+  return root === undefined ? [] : (attempt(() => [createWeighted(root, servicesCpuCgroup(name), servicesWeight)]) ?? []);
 }
 
 /** The path of version 1's cpu hierarchy, if a process can leave the cluster's cgroup there without leaving its limits. */
@@ -52,10 +51,8 @@ function separateCpuHierarchy(name: string, mounted: readonly Hierarchy[]): stri
   return attempt(() => readdirSync(join(root, clusterCgroup(name))))?.some((file) => confiningFile.test(file)) === false ? root : undefined;
 }
 
-/** Creates a top-level cgroup, and returns its `cgroup.procs` file. */
-function createWeighted(root: string, group: string, weight: string, journal: Journal): string {
-  // After a rollback, an earlier release's `down` knows this cgroup only from the journal.
-  journal.note({ kind: 'cgroup', name: group });
+/** Creates one of the top-level cgroups in `cgroupsOf`, which `down` removes. Returns its `cgroup.procs` file. */
+function createWeighted(root: string, group: string, weight: string): string {
   mkdirSync(join(root, group), { recursive: true });
   writeFileSync(join(root, group, 'cpu.shares'), weight);
   return join(root, group, 'cgroup.procs');

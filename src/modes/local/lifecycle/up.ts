@@ -190,7 +190,7 @@ export async function supervise(cluster: LocalCluster, add: (services: string) =
   createCpuGroups(cluster.name, ['services', 'containers', ...agents]);
   forbidSwap(cluster.name);
   capContainerCpu(cluster.name, ['containers', ...agents]);
-  const cgroups = [...createServicesCgroup(cluster.name), ...prioritizeServices(cluster.name, journal)];
+  const cgroups = [...createServicesCgroup(cluster.name), ...prioritizeServices(cluster.name)];
   journal.note({ kind: 'services', folder: services });
   mkdirSync(services, { recursive: true });
   add(services);

@@ -24,7 +24,7 @@ const containerLinks = '"cali*"';
  * Keeps a host on which Regent enabled forwarding from routing between its networks. The rules run after source NAT, because a NAT rule
  * shows that the site wants the traffic, as with a container engine or a VPN. survey.sh looks for the last rule.
  */
-export const noRouting: readonly string[] = [
+const noRouting: readonly string[] = [
   'ct state established,related accept',
   'ct status snat,dnat accept',
   // The links of every cluster on this host. Each has filtered them in its own table.

@@ -1,6 +1,5 @@
 /** The plan as the operator reads it. */
 import { changedProvisionedFlags, isControlHost, type Host } from '../deployment.ts';
-import { routesPool } from '../parts/mesh.ts';
 import { inParallel } from '../server.ts';
 import { deploymentAt, type Plan } from './plan.ts';
 
@@ -10,7 +9,6 @@ export async function describePlan(plan: Plan): Promise<readonly string[]> {
     ...hostChanges(plan),
     ...settingChanges(plan),
     ...byHosts([...supplies(plan), ...(await previews(plan))]),
-    ...routingChanges(plan),
     ...untestedSystems(plan),
   ];
 }
@@ -60,22 +58,6 @@ function settingChanges({ fleet, target: { deployment: after } }: Plan): readonl
       : []),
     ...(before.shareCache === after.shareCache ? [] : ['warning: each host remounts the share, which invalidates its open files']),
   ];
-}
-
-/** Loopback, the links of any cluster, and Docker's bridges, whose traffic has NAT. */
-const unaffectedLink = /^(lo$|regent-wg|cali|vxlan\.calico$|docker\d|br-[\da-f]{12}$)/;
-
-/**
- * Warns of hosts that will stop routing between their links. A site may have come to rely on the forwarding that an earlier release left
- * open, such as for a VPN without NAT.
- */
-function routingChanges({ supplies: hosts, target }: Plan): readonly string[] {
-  return hosts.flatMap(({ server, facts: { hasOpenForwarding, addresses } }) => {
-    const links = [...new Set(addresses.map(({ device }) => device))].filter((device) => !unaffectedLink.test(device));
-    if (!hasOpenForwarding || !routesPool(target.deployment) || links.length < 2) return [];
-    const advice = 'To keep it a router, first see docs/operations/deployment.md#forwarding';
-    return `warning: ${server.label} stops routing between ${links.join(' and ')}, which cuts a VPN without NAT. ${advice}`;
-  });
 }
 
 /** Warns only of hosts that get a new copy of Regent, so that an unchanged cluster has an empty plan. */

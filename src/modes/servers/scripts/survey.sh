@@ -35,8 +35,5 @@ for path in "${config%/*}"/regent-*/ledger.json; do
   path=${path%/*}
   [ "$path" = "$config" ] || echo "other-cluster ${path##*/regent-}"
 done
-for path in "${config%/*}"/regent-*/forwarding-was-off; do
-  grep --quiet --no-messages 'fib saddr type != local drop' "${config%/*}"/regent-*/firewall.nft /dev/null || echo 'open-forwarding yes'
-done
 [ ! -e "$record" ] || echo "record $(base64 --wrap=0 "$record")"
 [ ! -e "$secrets" ] || echo "secrets $(base64 --wrap=0 "$secrets")"

@@ -115,27 +115,6 @@ test("another cluster's host, a newer or damaged record, and a new pool are refu
   }
 });
 
-test('the plan warns if a host with a second network stops routing between them', async () => {
-  using site = await deployedSite();
-  const withLinks = (number: number, hasOpenForwarding: boolean, ...devices: string[]): void => {
-    const further = devices.map((device, k) => ({ address: `198.51.100.${4 * number + k}`, prefixLength: 32, device, mtu: 1500 }));
-    site.server(number).overrides = { hasOpenForwarding, addresses: [...site.server(number).facts.addresses, ...further] };
-  };
-  withLinks(1, true, 'tun0');
-  withLinks(2, true, 'lo', 'docker0', 'regent-wg1', 'eth0');
-  withLinks(3, false, 'tun0');
-  let warnings: readonly string[] = [];
-  const approve = (steps: readonly string[]): boolean => {
-    warnings = steps.filter((step) => step.startsWith('warning: '));
-    return false;
-  };
-  await site.deploy([1, 2, 3], { version: '2', approve });
-  assert.match(
-    warnings.join('\n'),
-    /^warning: 192\.0\.2\.1 stops routing between eth0 and tun0.*docs\/operations\/deployment\.md#forwarding$/,
-  );
-});
-
 test('every form of address that ss prints is understood', () => {
   const locals = ['0.0.0.0:1', '*:1', '[::]:1', '127.0.0.53%lo:1', '[::ffff:192.0.2.1]:1', '[fe80::1]%eth0:1'];
   const output = ['Welcome', ...locals.map((local) => `listener tcp LISTEN 0  128  ${local}  *:* users:(("nginx",pid=7,fd=3))`)].join('\n');

@@ -72,7 +72,6 @@ export class SimulatedServer {
       addedPackages: [],
       hasUnfinishedPackages: false,
       otherClusters: [],
-      hasOpenForwarding: false,
       isInstalled: existsSync(join(paths.config, 'ledger.json')),
       record: record === undefined ? null : parseRecord(record, `${address}: the record`),
       secrets: JSON.parse(readIfPresent(paths.secrets) ?? '{}') as Secrets,

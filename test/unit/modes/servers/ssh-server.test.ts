@@ -12,7 +12,6 @@ import { serversOverSsh } from '../../../../src/modes/servers/access/servers.ts'
 import { imageArtifact } from '../../../../src/modes/servers/workstation/artifacts.ts';
 import { hostPaths } from '../../../../src/modes/servers/paths.ts';
 import { SshServer } from '../../../../src/modes/servers/ssh-server.ts';
-import { noRouting } from '../../../../src/modes/servers/parts/firewall.ts';
 import { SshHost } from '../../../../src/modes/servers/ssh.ts';
 import { transfer } from '../../../../src/modes/servers/steps/supply.ts';
 
@@ -63,18 +62,6 @@ test('the survey and an operator command find the cluster that a host runs under
   mkdirSync(join(root, 'd/etc/regent-lab'));
   writeFileSync(join(root, 'd/etc/regent-lab/ledger.json'), '{}');
   assert.deepEqual((await connect('d').survey()).otherClusters, ['lob']);
-});
-
-test('the survey finds forwarding that an earlier release has enabled and left open', async () => {
-  const config = join(root, 'e/etc/regent-lab');
-  mkdirSync(config, { recursive: true });
-  const isOpenWith = async (file: string, content: string): Promise<boolean> => {
-    writeFileSync(join(config, file), content);
-    return (await connect('e').survey()).hasOpenForwarding;
-  };
-  assert.equal(await isOpenWith('firewall.nft', 'table inet regent-lab {}'), false);
-  assert.equal(await isOpenWith('forwarding-was-off', ''), true);
-  assert.equal(await isOpenWith('firewall.nft', noRouting.join('\n')), false);
 });
 
 test('the lock admits one command, and ends with its connection', async (t) => {

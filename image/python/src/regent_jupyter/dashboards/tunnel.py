@@ -13,7 +13,7 @@ from regent_sockets import listeners
 
 CONFIG = Path("/etc/regent/jupyter_server_config.json")
 CHUNK_BYTES = 64 * 1024
-# A Jupyter of 0.4.0 does not know the message that ends a response, and waits for the link to close.
+# How long Jupyter gets to close the link after the end of a response.
 CLOSE_TIMEOUT_S = 2
 
 

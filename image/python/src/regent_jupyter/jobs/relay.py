@@ -13,7 +13,7 @@ NO_DAEMON = {"status": 503, "body": {"message": "The daemon does not respond. Jo
 
 
 async def ask_daemon(action: str, request: Json, user: str | None = None) -> Json:
-    """Returns the HTTP status and body. The user is no part of the input, in which an earlier daemon would refuse it."""
+    """Returns the HTTP status and body. The user is no part of the input, which the page controls."""
     with suppress(OSError, ValueError, LookupError):
         reader, writer = await asyncio.open_unix_connection(SOCKET, limit=MAX_LINE_BYTES)
         with closing(writer):

@@ -82,7 +82,7 @@ def _copy(source: Path, target: Path, room: int) -> int:
 def keep_files(html: str, folder: Path, key: str, unfinished: Collection[str] = ()) -> dict[str, str]:
     """Copies the files that a report links to, and returns the reason for each link that has no copy."""
     links = dict.fromkeys(os.path.normpath(link) for url in _urls_in(html) if (link := local_link(url)))
-    # Without the folder, a link that only a script creates would lead to the current file, as in a report of 0.6.0.
+    # Without the folder, a link that only a script creates would lead to the current file.
     files.kept_folder(key).mkdir(0o700, exist_ok=True)
     partial = files.kept_folder(key) / "partial"
     sizes: list[int] = []

@@ -356,8 +356,8 @@ def _free_bytes() -> int:
 
 def _limit_bytes() -> int:
     """
-    Returns the history's size limit. There is none if the setting is missing, as under a daemon of an earlier release, because the default
-    would shrink a history that has a larger limit.
+    Returns the history's size limit. There is none until the daemon has installed the setting, because the default would shrink
+    a history that has a larger limit.
     """
     return settings.versions_bytes() if (settings.FOLDER / "versions-size").exists() else sys.maxsize
 

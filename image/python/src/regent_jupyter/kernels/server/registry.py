@@ -56,7 +56,7 @@ class Registry:
         return self._spreads or any(record["kind"] == "kernel" and record["host"] != self._own for record in self.records.values())
 
     async def open(self, roster: Json | None, root: str) -> None:
-        """Adopts what earlier servers have left. A daemon of an earlier release sends no roster."""
+        """Adopts what earlier servers have left. Without a roster, this server manages only its own container."""
         if self._opening is None:
             self._epoch = roster["version"] if roster else None
             self._own = roster["self"] if roster else self._own

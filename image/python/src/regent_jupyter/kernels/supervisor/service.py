@@ -49,7 +49,7 @@ class Service:
                     link.send(self._table.listing())
 
     async def _serve_jupyter(self, link: Link, request: Json) -> None:
-        # A daemon of an earlier release assigns no epoch. Its Jupyter only manages its own container.
+        # A Jupyter without a roster has no epoch. It only manages its own container.
         epoch = request["epoch"] or self._epoch
         if epoch < self._epoch:
             link.send({"error": "a newer Jupyter has taken over"})
