@@ -13,8 +13,6 @@ export interface ConfigEntry {
   readonly text: string | undefined;
   /** The single scalar before YAML converted it, such as `1.000` for `1`. Otherwise the same as `text`. */
   readonly source: string | undefined;
-  /** The plain scalars that YAML reads as null or as a boolean, with what it makes of them. `[]` counts as null. */
-  readonly keywords: readonly { readonly source: string; readonly value: boolean | null }[];
 }
 
 const next = 'Write one setting per line, such as `nodes: 3`. Indent with spaces, and quote a value that contains * or ": ".';
@@ -49,15 +47,13 @@ export function parseConfig(file: string, text: string, isGenerated = false): Re
       throw new UsageError(`${file}, line ${line}: duplicate key "${flag}", first set on line ${first.line}`, {
         next: 'Remove one of them.',
       });
-    const all = scalarsOf(value, document, spec, place);
-    const scalars = all.filter((scalar) => scalar.value !== null);
+    const scalars = scalarsOf(value, document, spec, place).filter((scalar) => scalar.value !== null);
     const joined = scalars.length === 0 ? undefined : scalars.map((scalar) => textOf(scalar, spec)).join(',');
     entries.set(flag, {
       place,
       line,
       text: joined,
       source: scalars.length === 1 && typeof scalars[0]?.value === 'number' ? scalars[0].source : joined,
-      keywords: all.length === 0 && value !== null ? [{ source: '[]', value: null }] : all.flatMap(keywordOf),
     });
   }
   return entries;
@@ -102,9 +98,6 @@ function parseYaml(file: string, text: string): Document.Parsed | undefined {
     });
   return document;
 }
-
-const keywordOf = ({ value, source = '' }: Scalar): ConfigEntry['keywords'] =>
-  value === null || typeof value === 'boolean' ? [{ source, value }] : [];
 
 /** Expands aliases and flattens lists. */
 function scalarsOf(node: ParsedNode | null, document: Document, spec: SettingSpec, place: string): readonly Scalar[] {

@@ -85,7 +85,11 @@ export function sourcesOf(
       const entry = entries?.get(flag);
       const isOverridden = sources.slice(index + 1).some((later) => later.values[flag] !== undefined);
       const text = typed === undefined ? undefined : canonicalText(spec, typed, place(flag));
-      if (!isOverridden) for (const doubt of doubtsAbout(spec, entry?.source ?? typed, text, entry)) warn(`${place(flag)}: ${doubt}`);
+      const doubts = typed === undefined || text === undefined ? [] : [...doubtsAbout(spec, entry?.source ?? typed, text)];
+      // With `run`, the default allows everything.
+      if (flag === 'egress' && entry !== undefined && typed === undefined)
+        doubts.push('an empty value selects the default. To allow nothing, write "none".');
+      if (!isOverridden) for (const doubt of doubts) warn(`${place(flag)}: ${doubt}`);
       const resolve = (path: string): string => resolvePath({ flag, place: place(flag), text: path, directory }, home);
       if (text !== undefined && spec.mapPaths !== undefined) return spec.mapPaths(text, resolve);
       if (text === undefined || text === '' || !(spec.isPath?.(text) ?? (imageIsPath && flag === 'image'))) return text;

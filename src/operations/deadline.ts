@@ -1,7 +1,6 @@
 import { UsageError } from '../domain/errors.ts';
 import { durationMs } from '../domain/settings/units.ts';
 import type { Options } from '../config/options.ts';
-import { warnIfAmbiguous } from '../config/warnings.ts';
 
 /** One deadline for all steps of a command. `timeoutMs` is the time that is left. */
 export interface Countdown {
@@ -13,7 +12,6 @@ export function timeoutMsOf({ timeout }: Options): number {
   const totalMs = typeof timeout === 'string' ? durationMs(/^\d+$/.test(timeout) ? `${timeout}s` : timeout) : Infinity;
   if (totalMs === null || totalMs <= 0)
     throw new UsageError(`--timeout: "${String(timeout)}" is not allowed`, { next: 'Give a duration, such as 90s or 10m.' });
-  if (typeof timeout === 'string') warnIfAmbiguous('timeout', 'DURATION', timeout);
   return totalMs;
 }
 

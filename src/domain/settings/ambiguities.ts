@@ -40,11 +40,6 @@ const decimalSizeUnit: Rule = ({ placeholder, typed, taken }) =>
   /[1-9].*[kmgt]b$/i.test(typed) &&
   `is read as ${taken} MiB, in powers of 1024. Write "${typed.slice(0, -1).toUpperCase()}iB".`;
 
-const smallBareSize: Rule = ({ flag, typed, taken }) =>
-  flag === 'min-free-disk' &&
-  /^[1-9]\d?$/.test(typed) &&
-  `is read as ${taken} MiB, not as GiB or a percentage. Write "${taken}M" or "${taken}G".`;
-
 /** `M` is a month for systemd, and `m` is one in restic's retention. */
 const minutesOrMonths: Rule = ({ flag, placeholder, typed, canonical }) => {
   const count = flag === 'backup-keep' ? /([\d.]+) ?m(?![a-z])/i : /([\d.]+) ?M(?![A-Za-z])/;
@@ -57,15 +52,6 @@ const minutesOrMonths: Rule = ({ flag, placeholder, typed, canonical }) => {
     `counts minutes, not months. Write "${typed.replace(count, '$1min')}" or "${asMonths}".`
   );
 };
-
-const bareTimeout: Rule = ({ flag, typed }) =>
-  flag === 'timeout' && /^\d+$/.test(typed) && `is read as seconds. Write "${typed}s" or "${typed}m".`;
-
-/** The commands print the addresses of Jupyter and the inspector, but not these. */
-const barePort: Rule = ({ flag, typed, taken }) =>
-  ['api-listen', 'metrics'].includes(flag) &&
-  /^\d+$/.test(typed) &&
-  `is read as ${taken}, which other machines cannot reach. Give the address.`;
 
 /** URL parsers and resolvers read a zero-padded part as octal. Settings that take a bare address refuse it. */
 const paddedAddress: Rule = ({ taken }) => {
@@ -91,17 +77,7 @@ function egressItem(item: string): string | false {
   return item.includes('/') && whole !== false && whole !== item && `opens all of ${whole}. Write that, or the address alone.`;
 }
 
-const rules: readonly Rule[] = [
-  leadingZero,
-  thousandsSeparator,
-  decimalSizeUnit,
-  smallBareSize,
-  minutesOrMonths,
-  bareTimeout,
-  barePort,
-  paddedAddress,
-  remoteLookingFolder,
-];
+const rules: readonly Rule[] = [leadingZero, thousandsSeparator, decimalSizeUnit, minutesOrMonths, paddedAddress, remoteLookingFolder];
 
 /** One sentence for each ambiguity of a valid value. Each starts with the value in quotes. */
 export function ambiguitiesOf(reading: Reading): readonly string[] {

@@ -181,12 +181,9 @@ describe('a value with two readings', () => {
     ['listen', '0.0.0.0:0443', '0.0.0.0:0443', /read as 0.0.0.0:443/, '0.0.0.0:443', '8888'],
     ['election-ms', '1.000ms 1s', 1001, /decimal point, as 1001 ms.*"1000ms 1s"/, '1.500s', '1.5s'],
     ['min-free-disk', '1.024M', 1, /as 1 MiB.*"1024M"/, '0.125G', '0', '1024'],
-    ['min-free-disk', '10', 10, /10 MiB, not as GiB/, '10M', '10G'],
     ['mem', '2GB', 2048, /2048 MiB.*"2GiB"/, '2G', '2GiB', '2Gi'],
     ['backup-interval', '1M', '1M', /minutes, not months.*"1min" or "30d"/, '1m', '30M', '1Min'],
     ['backup-keep', '1d6m', '1d6m', /minutes, not months/, '1d6min', '30d', '30'],
-    ['api-listen', '7443', '127.0.0.1:7443', /other machines cannot reach/, 'localhost:7443'],
-    ['metrics', '1', '127.0.0.1:1', /read as 127.0.0.1:1/, 'off'],
     ['mesos', 'http://192.0.2.010:5050', 'http://192.0.2.010:5050', /which is 192.0.2.8/, 'http://192.0.2.10:5050', 'http://192.0.2.01'],
     ['egress-proxy', 'u:secret@192.0.2.011:1', 'http://u:secret@192.0.2.011:1', /^(?!.*secret).*which is 192.0.2.9/],
     ['egress', 'all', ['internet'], /excludes private networks/, 'internet', 'direct', 'off'],
@@ -204,15 +201,10 @@ describe('a value with two readings', () => {
       assert.deepEqual(warnings, []);
     });
 
-  test('that YAML converts keeps its meaning, with a warning', () => {
+  test('that YAML converts keeps its meaning, with a warning if it is a number or an empty egress', () => {
     const files: readonly (readonly [string, Partial<Settings>, RegExp])[] = [
       ['backup-keep: 1.000', { backupKeep: 1 }, /key backup-keep \(line 1\): "1.000" .*as 1\. .*"1000"/],
       ['%YAML 1.1\n---\nmem: 0512', { mem: 330 }, /read as 330/],
-      ['%YAML 1.1\n---\nname: no', { name: 'false' }, /reads no as false/],
-      ['ssh-user: True', { sshUser: 'true' }, /reads True as true/],
-      ['name: null', {}, /reads null as no value/],
-      ['hosts: [a, null]', { hosts: ['a'] }, /reads null as no value/],
-      ['backup-repository: ~', {}, /reads ~ as no value/],
       ['egress: []', {}, /selects the default/],
       ['egress:', {}, /selects the default/],
     ];
@@ -220,6 +212,13 @@ describe('a value with two readings', () => {
       assert.deepEqual(fromFile(text), { ...readSettings([]), ...expected });
       assert.match(warnings.splice(0).join('\n'), warning);
     }
+    const keywords: readonly (readonly [string, Partial<Settings>])[] = [
+      ['%YAML 1.1\n---\nname: no', { name: 'false' }],
+      ['ssh-user: True', { sshUser: 'true' }],
+      ['name: null\nbackup-repository: ~', {}],
+      ['hosts: [a, null]', { hosts: ['a'] }],
+    ];
+    for (const [text, expected] of keywords) assert.deepEqual(fromFile(text), { ...readSettings([]), ...expected });
     fromFile(
       'tls: True\ncpus: 1.500\nmem: null\nname: "null"\ntls-cert: ~\ntls-key: null\nhosts: []\nimage:\ninspect: False\negress: False',
     );
@@ -239,15 +238,17 @@ describe('a value with two readings', () => {
     assert.deepEqual(warnings, []);
   });
 
-  test('gets a warning in options that are no settings, and in a repeated list option', (t) => {
+  test('gets a warning in a repeated list option', (t) => {
     const write = t.mock.method(process.stderr, 'write', () => true);
-    const values = [timeoutMsOf({ timeout: '10' }), timeoutMsOf({ timeout: '10s' }), integerOption('days', '1.000', 1, 3650)];
-    values.push(integerOption('count', '010', 1, 99), integerOption('count', '10', 1, 99));
     const up = withSettings(new Command(), 'up');
     up.parseOptions(['--egress', 'a.org', '--egress', 'b.org', '--mem', '1G', '--mem', '2G']);
-    const printed = write.mock.calls.map((call) => String(call.arguments[0])).join('');
-    assert.deepEqual([...values, up.opts()['egress']], [10_000, 10_000, 1, 10, 10, 'b.org']);
-    assert.match(printed, /^.*"10" is read as seconds.*\n.*--days: .*"1000".*\n.*--count: .*octal.*\n.*--egress is repeated.*\n$/);
+    assert.equal(up.opts()['egress'], 'b.org');
+    assert.match(write.mock.calls.map((call) => String(call.arguments[0])).join(''), /^.*--egress is repeated.*\n$/);
+  });
+
+  test('is decimal in options that are no settings, and a bare timeout is in seconds', () => {
+    const values = [timeoutMsOf({ timeout: '10' }), integerOption('days', '1.000', 1, 3650), integerOption('count', '010', 1, 99)];
+    assert.deepEqual(values, [10_000, 1, 10]);
   });
 });
 
