@@ -56,6 +56,12 @@ export const sendOrder = route({
   response: s.object({ state: s.string(), tags: clusterTags, isTaken: s.boolean('False if the operation is not possible in this state') }),
 });
 
+/** Drops the fields that `sendOrder` tolerates, but does not know. */
+export function withoutUnknownFields(command: OperatorCommand): OperatorCommand {
+  const known = Object.entries(command).filter(([field]) => field === 'type' || Object.hasOwn(orderFields[command.type], field));
+  return Object.fromEntries(known) as OperatorCommand;
+}
+
 export const tearDown = route({
   id: 'tearDown',
   method: 'POST',

@@ -1,8 +1,8 @@
 import { waitFor } from 'xstate';
-import { getDescription, getStatus, sendOrder, tearDown } from '../../api/routes/cluster.ts';
+import { getDescription, getStatus, sendOrder, tearDown, withoutUnknownFields } from '../../api/routes/cluster.ts';
 import { describeApi } from '../../api/openapi.ts';
-import { RegentError, UsageError } from '../../domain/errors.ts';
-import { parseOperatorCommand, type OperatorCommand } from '../../domain/changes/operator-commands.ts';
+import { RegentError } from '../../domain/errors.ts';
+import type { OperatorCommand } from '../../domain/changes/operator-commands.ts';
 import type { ClusterTag } from '../../domain/monitoring/tags.ts';
 import { limits } from '../../machines/shared/limits.ts';
 import type { Feature } from '../context.ts';
@@ -33,9 +33,7 @@ export const clusterRoutes: Feature = ({ api, actor, status, afterTearDown }) =>
   api.handle(
     sendOrder,
     async (input) => {
-      // Parsing drops unknown fields, which this route tolerates.
-      const order = parseOperatorCommand(JSON.stringify(input));
-      if (order === null) throw new UsageError('invalid request: not a valid command');
+      const order = withoutUnknownFields(input);
       await waitWhile('loading');
       const result = resultOf(actor.getSnapshot().can(order));
       if (result.isTaken) actor.send(order);

@@ -1,5 +1,5 @@
 import type { Confirmation } from '../etcd/recovery-plan.ts';
-import { isKernelWaitMs, type KernelPlacement, type PlannedCause } from '../jupyter/kernels.ts';
+import type { KernelPlacement, PlannedCause } from '../jupyter/kernels.ts';
 
 /** The command that a timeout belongs to. Each agent's drain has its own, so that it ends no work on another agent. */
 type WaitKey = PlannedCause | `drain ${string}`;
@@ -44,35 +44,6 @@ export type OperatorCommand =
 
 /** A command to take or restore a snapshot of the cluster etcd. */
 export type SnapshotCommand = { readonly type: 'etcd.snapshot' } | { readonly type: 'etcd.restore'; readonly file: string };
-
-/** Parses a command from JSON; returns `null` if it is invalid. */
-export function parseOperatorCommand(text: string): OperatorCommand | null {
-  try {
-    const { type, hostname, taskId, file, size, kernelWaitMs, why, shown } = (JSON.parse(text) ?? {}) as Readonly<Record<string, unknown>>;
-    if (kernelWaitMs !== undefined && !isKernelWaitMs(kernelWaitMs)) return null;
-    const wait = kernelWaitMs === undefined ? {} : { kernelWaitMs };
-    if (type === 'cluster.pause' || type === 'cluster.resume' || type === 'etcd.snapshot') return { type };
-    if (type === 'containers.spread') return { type, ...wait };
-    if (type === 'cluster.scale') return isSize(size) ? { type, size, ...wait } : null;
-    if (type === 'etcd.recover') return parseRecovery(taskId, shown);
-    if (type === 'member.replace') return typeof taskId === 'string' && typeof why === 'string' ? { type, taskId, why } : null;
-    if (type === 'etcd.restore') return typeof file === 'string' ? { type, file } : null;
-    if ((type !== 'agent.drain' && type !== 'agent.undrain') || typeof hostname !== 'string' || hostname === '') return null;
-    return type === 'agent.drain' ? { type, hostname, ...wait } : { type, hostname };
-  } catch {
-    return null;
-  }
-}
-
-const isTaskId = (value: unknown): value is string => typeof value === 'string';
-
-function parseRecovery(taskId: unknown, shown: unknown): OperatorCommand | null {
-  if (taskId !== null && !isTaskId(taskId)) return null;
-  if (shown === undefined) return { type: 'etcd.recover', taskId };
-  const { survivor, possiblyAhead } = (shown ?? {}) as Readonly<Record<string, unknown>>;
-  const isPlan = (survivor === null || isTaskId(survivor)) && Array.isArray(possiblyAhead) && possiblyAhead.every(isTaskId);
-  return isPlan ? { type: 'etcd.recover', taskId, shown: { survivor, possiblyAhead } } : null;
-}
 
 export const defaultCommands: StoredCommands = { isPaused: false, drained: [], size: null };
 

@@ -8,7 +8,7 @@ import {
   runsUntilMs,
   type Roster,
 } from '../../../../src/domain/jupyter/kernel-lease.ts';
-import { defaultCommands, parseOperatorCommand, withKernelWait } from '../../../../src/domain/changes/operator-commands.ts';
+import { defaultCommands, withKernelWait } from '../../../../src/domain/changes/operator-commands.ts';
 import { servingLeaseMs } from '../../../../src/domain/jupyter/serving-lease.ts';
 
 const roster: Roster = { placement: 'leader', hosts: [{ taskId: 'a', address: '10.0.0.1', accepts: false }] };
@@ -44,10 +44,4 @@ test('each kind of removal has its own wait for kernels, which a command without
   const both = withKernelWait(withKernelWait(defaultCommands, 'drain', 5), 'rollout', 0);
   assert.deepEqual(both.kernelWaitsMs, { drain: 5, rollout: 0 });
   assert.deepEqual(withKernelWait(withKernelWait(both, 'drain', undefined), 'rollout', undefined), defaultCommands);
-});
-
-test('a wait that no timer can hold is refused', () => {
-  const drain = (kernelWaitMs: unknown) => parseOperatorCommand(JSON.stringify({ type: 'agent.drain', hostname: 'a', kernelWaitMs }));
-  assert.deepEqual(drain(0), { type: 'agent.drain', hostname: 'a', kernelWaitMs: 0 });
-  for (const bad of [-1, 0.5, 2 ** 31, '5', null]) assert.equal(drain(bad), null);
 });
