@@ -36,8 +36,7 @@ export function instantOf(zone: string, wallMs: number): number {
 }
 
 function firstPeriod(zone: string, matches: (period: Period, next?: Period) => boolean): Period {
-  const periods = periodsByZone.get(zone) ?? readPeriods(zone);
-  periodsByZone.set(zone, periods);
+  const periods = periodsByZone.getOrInsertComputed(zone, readPeriods);
   const period = periods.find((each, k) => matches(each, periods[k + 1]));
   if (period === undefined) throw new RangeError('invalid time');
   return period;

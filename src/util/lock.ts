@@ -3,6 +3,7 @@
  * accounts cannot take them. The holder deletes the lock file on release.
  */
 import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { closeSync, fstatSync, ftruncateSync, mkdirSync, openSync, rmSync, statSync, writeSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { MachineError, RegentError } from '../domain/errors.ts';
@@ -67,18 +68,15 @@ function open(path: string): number {
 }
 
 /** Locks an open file with flock(1). The lock belongs to the open file description, so it outlives the child process. */
-export function flock(file: number, waitMs: number): Promise<boolean> {
-  return new Promise((resolve, reject) => {
-    const child = spawn('flock', ['--exclusive', ...(waitMs === Infinity ? [] : ['--wait', (waitMs / 1_000).toFixed(3)]), '3'], {
-      stdio: ['ignore', 'ignore', 'ignore', file],
-      env: programEnvironment(),
-    });
-    child.once('error', reject);
-    // Only status 1 means that the lock is held.
-    child.once('close', (status, signal) =>
-      status === 0 || status === 1 ? resolve(status === 0) : reject(new MachineError(`flock failed (${signal ?? status})`)),
-    );
+export async function flock(file: number, waitMs: number): Promise<boolean> {
+  const child = spawn('flock', ['--exclusive', ...(waitMs === Infinity ? [] : ['--wait', (waitMs / 1_000).toFixed(3)]), '3'], {
+    stdio: ['ignore', 'ignore', 'ignore', file],
+    env: programEnvironment(),
   });
+  await once(child, 'close');
+  // Only status 1 means that the lock is held.
+  if (child.exitCode !== 0 && child.exitCode !== 1) throw new MachineError(`flock failed (${child.signalCode ?? child.exitCode})`);
+  return child.exitCode === 0;
 }
 
 function isAt(path: string, file: number): boolean {

@@ -19,7 +19,7 @@ export async function* archiveFromNode(
   warn: (message: string) => void,
 ): AsyncGenerator<Buffer> {
   const connection = await acrossReload(() => connect(ssh));
-  const listener = addAbortListener(signal, () => connection.close());
+  using _abort = addAbortListener(signal, () => connection.close());
   try {
     const channel = await connection.exec(`exec /usr/lib/regent/expendable python3 -ISEB ${program}`);
     let stderr = '';
@@ -37,7 +37,6 @@ export async function* archiveFromNode(
       next: 'Earlier backups are unchanged. Check `./regent status`, and try again.',
     });
   } finally {
-    listener[Symbol.dispose]();
     connection.close();
   }
 }

@@ -140,11 +140,8 @@ export function groupByContainer(
   blocks: readonly KeyValue[],
 ): readonly ContainerRecords[] {
   const found = new Map<string, { nodes: Set<string>; handles: Set<string>; addresses: string[]; parts: KeyValue[] }>();
-  const recordsOf = (containerId: string): { nodes: Set<string>; handles: Set<string>; addresses: string[]; parts: KeyValue[] } => {
-    const holding = found.get(containerId) ?? { nodes: new Set(), handles: new Set(), addresses: [], parts: [] };
-    found.set(containerId, holding);
-    return holding;
-  };
+  const recordsOf = (containerId: string) =>
+    found.getOrInsert(containerId, { nodes: new Set(), handles: new Set(), addresses: [], parts: [] });
   const idIn = (handle: string): string | null => (handle.startsWith(`${network}.`) ? handle.slice(network.length + 1) : null);
   for (const entry of endpoints) {
     const spec = (tryJson(entry.value) as Resource<EndpointSpec> | undefined)?.spec;

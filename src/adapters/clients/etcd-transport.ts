@@ -22,8 +22,7 @@ export function requesterOf(files: TlsFiles): Request {
   const id = JSON.stringify([files.ca, files.cert, files.key]);
   return (url, options, onResponse) => {
     if (!url.startsWith('https:')) return http.request(url, options, onResponse);
-    const agent = agents.get(id) ?? createTlsAgent(files);
-    agents.set(id, agent);
+    const agent = agents.getOrInsertComputed(id, () => createTlsAgent(files));
     return process.getBuiltinModule('node:https').request(url, { ...options, agent }, onResponse);
   };
 }

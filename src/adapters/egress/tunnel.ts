@@ -20,7 +20,7 @@ const setupTimeoutMs = 10_000;
 /** Resolves once the socket is in place. A failure, then or later, closes `socket`. */
 export async function openTunnel(socket: Socket, { privateKeys, fingerprint }: TunnelLogin, accept: (client: Duplex) => void) {
   const client = new Client();
-  const deadline = setTimeout(() => socket.destroy(), setupTimeoutMs);
+  using _deadline = setTimeout(() => socket.destroy(), setupTimeoutMs);
   let connections = 0;
   client.on('error', () => socket.destroy());
   client.on('unix connection', (_info, open, reject) => {
@@ -54,7 +54,5 @@ export async function openTunnel(socket: Socket, { privateKeys, fingerprint }: T
   } catch (error) {
     socket.destroy();
     throw error;
-  } finally {
-    clearTimeout(deadline);
   }
 }

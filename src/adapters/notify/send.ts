@@ -31,9 +31,7 @@ const contexts = new Map<string | undefined, SecureContext>();
 
 function trusting(ca: string | undefined): SecureContext {
   const certificates = (): string[] => [...new Set([...getCACertificates(), ...getCACertificates('system'), ...(ca ? [ca] : [])])];
-  const context = contexts.get(ca) ?? createSecureContext({ ca: certificates() });
-  contexts.set(ca, context);
-  return context;
+  return contexts.getOrInsertComputed(ca, () => createSecureContext({ ca: certificates() }));
 }
 
 /** Resolves to `null` once the destination has accepted the letter. Never rejects. */

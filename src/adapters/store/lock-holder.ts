@@ -1,4 +1,5 @@
 /** Identifies the process that holds the daemon lock, and lets a standby wait until it no longer does. */
+import { addAbortListener } from 'node:events';
 import { readFileSync, readlinkSync } from 'node:fs';
 import type { EtcdJsonClient } from '../clients/etcd-json.ts';
 import { tryRead } from '../../util/files.ts';
@@ -8,8 +9,8 @@ import { parseHolder, readValue, type Holder } from './values.ts';
 const holderCheckMs = 100;
 
 /**
- * Resolves when the lock may be free: its key has changed, or the watch has failed. If the holder has died on this host, its lease is
- * revoked instead of being left to expire.
+ * Resolves when the lock may be free: its key has changed, or the watch has failed or been aborted. If the holder has died on this host,
+ * its lease is revoked instead of being left to expire.
  *
  * @param onHolder gets the holder, or `undefined` if there is none or it has died
  */
@@ -29,28 +30,14 @@ export async function awaitRelease(
   // The value names the holder's first lease, which it may have exchanged since.
   const { lease = holder.lease } = standing;
   // A frozen process keeps its lease, because it may resume at any time and would trust the lease by its own clock.
-  const holderCheck = setInterval(() => {
+  using _holderCheck = setInterval(() => {
     if (hasDied()) void etcd.revokeLease(lease).catch(() => undefined);
   }, holderCheckMs);
-  try {
-    await awaitChange(etcd, key, revision, signal);
-  } finally {
-    clearInterval(holderCheck);
-  }
-}
-
-/** Resolves when the key is written or deleted after that revision, when the watch fails, or on abort. */
-function awaitChange(etcd: EtcdJsonClient, key: string, revision: string, signal: AbortSignal): Promise<void> {
-  return new Promise<void>((resolve) => {
-    const done = (): void => {
-      watch.stop();
-      signal.removeEventListener('abort', done);
-      resolve();
-    };
-    const watch = etcd.watch(key, String(BigInt(revision) + 1n), done, done);
-    signal.addEventListener('abort', done);
-    if (signal.aborted) done();
-  });
+  const changed = Promise.withResolvers<unknown>();
+  const watch = etcd.watch(key, String(BigInt(revision) + 1n), changed.resolve, changed.resolve);
+  using _abort = addAbortListener(signal, changed.resolve);
+  await changed.promise;
+  watch.stop();
 }
 
 export function thisProcess(): { pid: number; bootId: string; startTicks: string } {

@@ -38,11 +38,12 @@ type Parser<T> = (value: unknown) => T | undefined;
  */
 export function readValue<T>({ key, value }: StoredEntry, parse: Parser<T>): T {
   const parsed = tryValue(value, parse);
-  if (parsed === undefined)
-    throw new RegentError('REGENT_STORE_CORRUPT', `the value of ${key} in the infra etcd is invalid: ${excerptOf(value)}`, {
-      next: `Restore the previous value with \`etcdctl put ${key} VALUE\`, or delete the key: ${effectOfDeleting(key)}.`,
-    });
-  return parsed;
+  if (parsed !== undefined) return parsed;
+  // Only the lock is read without having a kind.
+  const ifDeleted = kindOf(key)?.ifDeleted ?? 'a daemon then becomes active';
+  throw new RegentError('REGENT_STORE_CORRUPT', `the value of ${key} in the infra etcd is invalid: ${excerptOf(value)}`, {
+    next: `Restore the previous value with \`etcdctl put ${key} VALUE\`, or delete the key: ${ifDeleted}.`,
+  });
 }
 
 function tryValue<T>(value: string, parse: Parser<T>): T | undefined {
@@ -126,36 +127,30 @@ export const parseSurvivor: Parser<ChosenSurvivor> = (value) =>
 
 export const parseStoredRoute: Parser<JupyterRoute> = (value) => parseRoute(JSON.stringify(value)) ?? undefined;
 
-/** The parser for a key; `null` for the lock, secrets, gateway reports and other keys that are not validated here. */
-function parserOf(key: string): Parser<unknown> | null {
-  const name = key.split('/').slice(3).join('/');
-  if (name === 'framework-id') return parseFrameworkId;
-  if (name === 'names') return parseNames;
-  if (name === storedRouteName) return parseStoredRoute;
-  if (name === 'orders') return parseCommands;
-  if (name === 'rollout') return parseRollout;
-  if (name === 'survivor') return parseSurvivor;
-  if (name === 'marker') return parseMarker;
-  return name.startsWith('intents/') ? parseIntent : null;
+interface KeyKind {
+  readonly parse: Parser<unknown>;
+  /** The consequence of deleting the key, for error messages. */
+  readonly ifDeleted: string;
 }
+
+/** By the name below the cluster's prefix. The lock, secrets and gateway reports are not validated here. */
+const kinds = new Map<string, KeyKind>([
+  ['framework-id', { parse: parseFrameworkId, ifDeleted: 'a new framework is then registered, if no task of the cluster still runs' }],
+  ['names', { parse: parseNames, ifDeleted: 'the hostnames are then reassigned' }],
+  [storedRouteName, { parse: parseStoredRoute, ifDeleted: 'the route is then closed and reopened' }],
+  ['orders', { parse: parseCommands, ifDeleted: 'this clears all drains and the pause' }],
+  ['rollout', { parse: parseRollout, ifDeleted: "new containers then follow the daemon's settings" }],
+  ['survivor', { parse: parseSurvivor, ifDeleted: 'a recovery of etcd then chooses its survivor again' }],
+  ['marker', { parse: parseMarker, ifDeleted: 'the share is then marked again' }],
+  ['intents/', { parse: parseIntent, ifDeleted: 'its container is then replaced' }],
+]);
+
+const kindOf = (key: string): KeyKind | undefined => kinds.get(/^(?:[^/]*\/){3}([^/]*\/?)/.exec(key)?.[1] ?? '');
 
 /** Whether the value fails its key's validation, so that no daemon can have written it. */
 export function isCorrupt({ key, value }: StoredEntry): boolean {
-  const parse = parserOf(key);
-  return parse !== null && tryValue(value, parse) === undefined;
-}
-
-function effectOfDeleting(key: string): string {
-  const name = key.split('/').slice(3).join('/');
-  if (name === 'daemon') return 'a daemon then becomes active';
-  if (name === 'names') return 'the hostnames are then reassigned';
-  if (name === storedRouteName) return 'the route is then closed and reopened';
-  if (name === 'orders') return 'this clears all drains and the pause';
-  if (name === 'rollout') return "new containers then follow the daemon's settings";
-  if (name === 'marker') return 'the share is then marked again';
-  if (name === 'survivor') return 'a recovery of etcd then chooses its survivor again';
-  if (name.startsWith('intents/')) return 'its container is then replaced';
-  return 'a new framework is then registered, if no task of the cluster still runs';
+  const kind = kindOf(key);
+  return kind !== undefined && tryValue(value, kind.parse) === undefined;
 }
 
 /** Quotes the start of a value for an error message. */

@@ -39,8 +39,7 @@ export const jobs: Feature = (daemon) => {
   const summaries = new WeakMap<Ledger, ReturnType<typeof summarize>>();
   function status(): JobsStatus {
     const { lastLedger: ledger, context } = scheduler;
-    const summary = ledger === null ? summarize([]) : (summaries.get(ledger) ?? summarize(ledger.jobs));
-    if (ledger !== null) summaries.set(ledger, summary);
+    const summary = ledger === null ? summarize([]) : summaries.getOrInsertComputed(ledger, ({ jobs }) => summarize(jobs));
     return { ...summary, error: context?.isFailureReported === true ? (context.failure?.reason ?? null) : null };
   }
   daemon.extendStatus(() => (scheduler.lastLedger === null && status().error === null ? {} : { jobs: status() }));

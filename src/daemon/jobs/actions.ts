@@ -41,12 +41,7 @@ const untilEdited = (difference: string): string => `${difference}. If that chan
 
 /** An open panel lists all jobs every few seconds, and few of them change in between. */
 const descriptions = new WeakMap<Job, string>();
-
-function descriptionOf(job: Job): string {
-  const description = descriptions.get(job) ?? describeSchedule(job);
-  descriptions.set(job, description);
-  return description;
-}
+const descriptionOf = (job: Job): string => descriptions.getOrInsertComputed(job, describeSchedule);
 
 function requireRemovable(job: Job, changes: JobChanges['parameters'] = {}): void {
   const absent = Object.entries(changes).find(([key, text]) => text === null && !Object.hasOwn(job.parameters, key));

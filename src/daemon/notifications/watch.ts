@@ -61,11 +61,7 @@ export function watchCluster(daemon: DaemonContext, survey?: SurveyHosts): (outb
     return finding.problem === undefined || performance.now() - sinceMs >= graceMs ? finding : {};
   }
 
-  function ofJob(job: Job): readonly [string, Finding] {
-    const finding = ofJobs.get(job) ?? findings.jobFinding(job);
-    ofJobs.set(job, finding);
-    return [job.id, finding];
-  }
+  const ofJob = (job: Job): readonly [string, Finding] => [job.id, ofJobs.getOrInsertComputed(job, findings.jobFinding)];
 
   return ({ announced }) => {
     void probe();

@@ -6,12 +6,12 @@
  *     node src/host/image/build.ts --print    prints {tag, path} without building
  *     node src/host/image/build.ts --renew    downloads Debian's packages again, to get their updates
  */
-import { createHash } from 'node:crypto';
-import { createReadStream, existsSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { cp, link, mkdir, readdir, rename, rm, stat, symlink, writeFile } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 
 import { MachineError } from '../../domain/errors.ts';
+import { sha256Of } from '../engines/cache.ts';
 import { planArchive } from './archive.ts';
 import { requireCpuForNumpy } from './cpu-level.ts';
 import { buildDebianLayer } from './debian-layer.ts';
@@ -122,14 +122,14 @@ async function packArchive(cache: string, image: NodeImage, renewed: string | un
     const rootfs = join(folder, 'rootfs');
     await cp(rootfsDirectory, rootfs, { recursive: true, verbatimSymlinks: true });
     const lowerTars = [image.basePath, image.debianPath, image.etcdPath, image.addedPath].filter((tar) => tar !== null);
-    const lowerDigests = Promise.all(lowerTars.map((tar) => sha256(tar)));
+    const lowerDigests = Promise.all(lowerTars.map((tar) => sha256Of(tar)));
     await settleAll([installWheel(image.basePath, rootfs, folder), lowerDigests]);
     await buildExtension(rootfs);
     await copyReportScripts(rootfs);
     const topTar = join(folder, 'rootfs.tar');
     await packLayer(rootfs, topTar);
     const tars = [...lowerTars, topTar];
-    const digests = [...(await lowerDigests), await sha256(topTar)];
+    const digests = [...(await lowerDigests), await sha256Of(topTar)];
     const { layers, texts } = planArchive({
       tag: image.tag,
       digests,
@@ -162,12 +162,6 @@ async function copyReportScripts(rootfs: string): Promise<void> {
   if (!hasReportScripts())
     throw new MachineError('cannot build the node image: the scripts for reports are missing', { next: 'Run `./regent image`.' });
   await cp(reportScriptsDirectory, join(rootfs, 'opt/jupyter/share/jupyter/report-scripts'), { recursive: true, dereference: true });
-}
-
-async function sha256(file: string): Promise<string> {
-  const hash = createHash('sha256');
-  for await (const chunk of createReadStream(file, { highWaterMark: 1 << 20 })) hash.update(chunk as Buffer);
-  return hash.digest('hex');
 }
 
 async function main(): Promise<void> {

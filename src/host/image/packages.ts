@@ -1,6 +1,6 @@
 /** Resolves the user's Python requirements to pinned versions, and explains pip's failures. */
 import { readFileSync } from 'node:fs';
-import { mkdir, mkdtemp, rename, rm, writeFile } from 'node:fs/promises';
+import { mkdir, mkdtempDisposable, rename, writeFile } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { MachineError, UsageError, type RegentError } from '../../domain/errors.ts';
 import { tryCommand, type CommandResult } from '../../util/process.ts';
@@ -17,40 +17,37 @@ import { cacheWheels, pythonOf } from './wheels.ts';
 export async function resolvePackages(cache: string, { kind, requirements }: NotebookPackages, target: string): Promise<void> {
   const python = pythonOf(cache);
   await mkdir(join(cache, 'tmp'), { recursive: true });
-  const folder = await mkdtemp(join(cache, 'tmp/packages-'));
-  try {
-    const [baseLock, requirementsFile, constraints] = [
-      join(folder, 'known.txt'),
-      join(folder, 'requirements.txt'),
-      join(folder, 'constraints.txt'),
-    ];
-    const wheels = join(folder, 'wheels');
-    const locked = join(wheels, basename(target));
-    await writeFile(
-      baseLock,
-      pythonLocks(kind)
-        .map((file) => readFileSync(file, 'utf8'))
-        .join(''),
-    );
-    await writeFile(requirementsFile, requirements);
-    await writeFile(constraints, constraintsOf(requirements));
-    await mkdir(wheels);
-    const args = [baseLock, '-r', requirementsFile, '-c', constraints];
-    const { exitCode, stdout, stderr } = await run(join(imageSources, 'resolve.sh'), args, { PYTHON: python, KEEP_WHEELS: wheels });
-    if (exitCode !== 0) {
-      const missing = missingRequirement(stderr);
-      const isPublished = missing !== null && (await run(python, ['-I', '-m', 'pip', 'index', 'versions', nameOf(missing)])).exitCode === 0;
-      throw explainPipFailure(stderr || `exit status ${exitCode}`, isPublished, kind);
-    }
-    await writeFile(locked, stdout);
-    // The lock file does not record where a wheel came from, so the wheels cannot be downloaded from it later.
-    await cacheWheels(cache, wheels, locked);
-    await mkdir(dirname(target), { recursive: true });
-    await writeFile(join(folder, 'locked.txt'), stdout);
-    await rename(join(folder, 'locked.txt'), target);
-  } finally {
-    await rm(folder, { recursive: true, force: true });
+  await using scratch = await mkdtempDisposable(join(cache, 'tmp/packages-'));
+  const folder = scratch.path;
+  const [baseLock, requirementsFile, constraints] = [
+    join(folder, 'known.txt'),
+    join(folder, 'requirements.txt'),
+    join(folder, 'constraints.txt'),
+  ];
+  const wheels = join(folder, 'wheels');
+  const locked = join(wheels, basename(target));
+  await writeFile(
+    baseLock,
+    pythonLocks(kind)
+      .map((file) => readFileSync(file, 'utf8'))
+      .join(''),
+  );
+  await writeFile(requirementsFile, requirements);
+  await writeFile(constraints, constraintsOf(requirements));
+  await mkdir(wheels);
+  const args = [baseLock, '-r', requirementsFile, '-c', constraints];
+  const { exitCode, stdout, stderr } = await run(join(imageSources, 'resolve.sh'), args, { PYTHON: python, KEEP_WHEELS: wheels });
+  if (exitCode !== 0) {
+    const missing = missingRequirement(stderr);
+    const isPublished = missing !== null && (await run(python, ['-I', '-m', 'pip', 'index', 'versions', nameOf(missing)])).exitCode === 0;
+    throw explainPipFailure(stderr || `exit status ${exitCode}`, isPublished, kind);
   }
+  await writeFile(locked, stdout);
+  // The lock file does not record where a wheel came from, so the wheels cannot be downloaded from it later.
+  await cacheWheels(cache, wheels, locked);
+  await mkdir(dirname(target), { recursive: true });
+  await writeFile(join(folder, 'locked.txt'), stdout);
+  await rename(join(folder, 'locked.txt'), target);
 }
 
 /** The requirement for which pip found nothing. */

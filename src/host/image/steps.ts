@@ -1,6 +1,7 @@
 /** Runs the steps of an image build: temporary folders, child processes, download retries and progress lines. */
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { spawn, execFile } from 'node:child_process';
+import { once } from 'node:events';
 import { chmod, mkdir, mkdtemp } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { createInterface } from 'node:readline';
@@ -86,22 +87,17 @@ export async function run(program: string, args: string[], { folder, usesApt = f
   };
   const wrappers = [...(folder === undefined ? [] : ['in-build-folder.sh']), ...(usesApt ? ['with-debian-keys.sh'] : [])];
   const [command = program, ...rest] = yieldingToClusters([...wrappers.map((script) => join(imageSources, script)), program, ...args]);
-  return new Promise((resolve, reject) => {
-    // In `/`, a program finds none of the caller's settings.
-    const child = spawn(command, rest, { cwd: '/', stdio: ['ignore', 'pipe', 'pipe', heldLock.getStore()], env });
-    let output = '';
-    // mmdebstrap sends the output of its hooks to standard error.
-    for (const input of [child.stdout, child.stderr].filter((stream) => stream !== null))
-      createInterface({ input }).on('line', (line) => {
-        if (line.startsWith(progressPrefix)) log?.(line.slice(progressPrefix.length));
-        else output = `${output}${line}\n`.slice(-4000);
-      });
-    child.once('error', reject);
-    child.once('close', (code, signal) => {
-      if (code === 0) resolve();
-      else reject(new Error(`${basename(program)} exited with ${signal ?? code}: ${output.trim()}`));
+  // In `/`, a program finds none of the caller's settings.
+  const child = spawn(command, rest, { cwd: '/', stdio: ['ignore', 'pipe', 'pipe', heldLock.getStore()], env });
+  let output = '';
+  // mmdebstrap sends the output of its hooks to standard error.
+  for (const input of [child.stdout, child.stderr].filter((stream) => stream !== null))
+    createInterface({ input }).on('line', (line) => {
+      if (line.startsWith(progressPrefix)) log?.(line.slice(progressPrefix.length));
+      else output = `${output}${line}\n`.slice(-4000);
     });
-  });
+  await once(child, 'close');
+  if (child.exitCode !== 0) throw new Error(`${basename(program)} exited with ${child.signalCode ?? child.exitCode}: ${output.trim()}`);
 }
 
 export const logToStderr = (line: string): void => void process.stderr.write(`regent: ${line}\n`);

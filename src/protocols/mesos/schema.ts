@@ -34,12 +34,7 @@ export function typeOf(name: string): protobuf.Type {
 
 /** The fields of a message type by name, in the order of declaration. */
 export function fieldsOf(type: string): ReadonlyMap<string, Field> {
-  let fields = fieldsByType.get(type);
-  if (fields === undefined) {
-    fields = new Map(typeOf(type).fieldsArray.map((field) => [field.name, describeField(field)]));
-    fieldsByType.set(type, fields);
-  }
-  return fields;
+  return fieldsByType.getOrInsertComputed(type, () => new Map(typeOf(type).fieldsArray.map((field) => [field.name, describeField(field)])));
 }
 
 /** Whether any message type has a 64-bit integer field of this name. */

@@ -71,7 +71,7 @@ export class DockerClient {
     });
     const options = { socketPath, agent, version };
     const docker = createDockerode(options);
-    const timer =
+    using _timer =
       timeoutMs === null ? undefined : setTimeout(() => failure.reject(new Error(`no response within ${timeoutMs} ms`)), timeoutMs);
     try {
       return await Promise.race([request(docker), failure.promise]);
@@ -79,8 +79,6 @@ export class DockerClient {
       socket?.destroy();
       const { statusCode, json, message } = error as Error & { statusCode?: number; json?: { message?: string } | null };
       throw statusCode === undefined ? error : new DockerError(statusCode, json?.message ?? message.trim());
-    } finally {
-      clearTimeout(timer);
     }
   }
 }

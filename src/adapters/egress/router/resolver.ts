@@ -38,13 +38,11 @@ function addressesOf(host: string): Promise<readonly string[]> {
   // IPv6 addresses open nothing, but they let the router explain the failure.
   const orIpv6 = (error: NodeJS.ErrnoException): Promise<readonly string[]> =>
     error.code === 'ENOTFOUND' ? find(6) : Promise.reject(error);
-  const shared =
-    lookups.get(host) ??
+  return lookups.getOrInsertComputed(host, () =>
     find(4)
       .catch(orIpv6)
-      .finally(() => lookups.delete(host));
-  lookups.set(host, shared);
-  return shared;
+      .finally(() => lookups.delete(host)),
+  );
 }
 
 /** Resolves to the records that answer a DNS question, or to `null` if the name is refused. */
