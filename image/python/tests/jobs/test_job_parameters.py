@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 from nbformat import v4
 
-from regent_jupyter.jobs.parameters import JobError, describe, inject
+from regent_jupyter.jobs.parameters import JobError, check, inject
 
 
 def notebook_of(source, *later):
@@ -18,8 +18,9 @@ def notebook_of(source, *later):
 
 def injected(source, **parameters):
     notebook = notebook_of(source, f"print({', '.join(parameters)})")
-    warnings, names = inject(notebook, parameters, "python", Path()), {}
-    exec(notebook.cells[1].source, None, names)
+    inject(notebook, parameters, "python", Path())
+    warnings, names = check(notebook, parameters)["warnings"], {}
+    exec(notebook.cells[-2].source, None, names)
     return names, warnings
 
 
@@ -28,7 +29,7 @@ def test_a_value_stays_data_and_takes_the_type_of_its_default():
     source = "%env A=1\nn: int = 1\nf = .5\nb = True\nl = []\nzip = ''"
     names, warnings = injected(source, n="3", f="2", b="False", l="[1]", zip="012", t=text)
     assert repr(names) == repr({"n": 3, "f": 2.0, "b": False, "l": [1], "zip": "012", "t": text})
-    assert len(warnings) == 1
+    assert warnings == []
 
 
 @pytest.mark.parametrize("parameters", [{"n": "x"}, {"n": "NaN"}, {"n": "true"}, {"class": ""}, {"a=1;b": ""}])
@@ -85,10 +86,33 @@ def test_the_annotation_or_the_default_gives_the_type(source, text, value):
     assert repr(injected(source, x=text)) == repr(({"x": value}, []))
 
 
-@pytest.mark.parametrize("source", ["x = None", "x: Shop | None = None", "x = load()"])
-def test_a_value_without_a_type_stays_text_and_the_warning_shows_an_annotation(source):
-    names, [warning] = injected(source, x="5")
-    assert names == {"x": "5"}
+UNTYPED = [None, "y = 1", "x = None", "x: Shop | None = None"]
+
+
+@pytest.mark.parametrize("source", UNTYPED)
+@pytest.mark.parametrize(
+    ("text", "kind"),
+    [("false", "bool"), ("True", "bool"), ("off", "bool"), ("0", "int"), ("30", "int"), ("-.5", "float"), ("[]", "list"), ("{}", "dict")],
+)
+def test_a_value_without_a_type_is_refused_if_it_may_not_be_meant_as_text(source, text, kind):
+    with pytest.raises(JobError, match=f'"x: {kind}"'):
+        injected(source, x=text)
+
+
+@pytest.mark.parametrize("source", UNTYPED)
+def test_none_without_a_type_is_refused(source):
+    with pytest.raises(JobError, match="leave it out"):
+        injected(source, x="None")
+
+
+@pytest.mark.parametrize("source", UNTYPED)
+@pytest.mark.parametrize("text", ["north", "", "007", "2027-01-31", "1,2", "nan", "[draft]"])
+def test_any_other_value_without_a_type_is_text(source, text):
+    assert injected(source, x=text) == ({"x": text}, [])
+
+
+def test_only_a_run_can_check_the_value_for_a_computed_default():
+    _, [warning] = injected("x = load()", x="false")
     assert "x: int" in warning
 
 
@@ -115,7 +139,7 @@ def test_a_value_that_does_not_fit_the_annotation_is_refused(kind, text):
 def test_nothing_is_run_to_find_the_differences_from_the_types_of_0_5_0(tmp_path):
     notebook = notebook_of(f"a = 1\nb: bool | None = None\nc = 24 * 7\nd = ''\ne: str = 1\nf = open({str(tmp_path / 'ran')!r}, 'w')")
     given = {"a": "5", "b": "false", "c": "5", "d": "007", "e": "5", "f": "5"}
-    described = describe(notebook, given)
+    described = check(notebook, given)
     assert [difference.split('"')[1] for difference in described["differences"]] == ["b", "c", "e", "f"]
     assert described["parameters"][2] == {"name": "c", "expected": "a number", "default": "24 * 7"}
     assert not (tmp_path / "ran").exists()
@@ -187,4 +211,5 @@ def test_a_parameter_that_the_notebook_may_read_is_accepted(tmp_path, tagged, so
 def test_a_function_of_an_earlier_cell_may_read_a_parameter(tmp_path):
     notebook = notebook_of("region = 'all'; print(region)", "show()")
     notebook.cells.insert(0, v4.new_code_cell("def show(): print(region)"))
-    assert inject(notebook, {"region": "north"}, "python", tmp_path) == []
+    inject(notebook, {"region": "north"}, "python", tmp_path)
+    assert notebook.cells[-2].source.endswith("region = 'north'")

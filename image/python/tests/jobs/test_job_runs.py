@@ -98,7 +98,7 @@ GIVEN = {"n": "5", "type": "false", "day": "2026-01-02", "x": "7"}
 def test_a_computed_default_gives_its_type_during_the_run(run):
     assert run(COMPUTED, "print([n, type, day, x])", parameters=GIVEN, rulesVersion=2)["status"] == "succeeded"
     warning, values = files.read_log("k", 0)["text"].splitlines()
-    assert warning.startswith('Warning: "x" stays text')
+    assert warning.startswith('Warning: the parameter "x" has no type')
     assert values == "[5, False, datetime.date(2026, 1, 2), '7']"
 
 
@@ -120,6 +120,18 @@ def test_a_value_that_does_not_fit_a_computed_default_fails_the_run(run, root):
     outcome = run("n = max(1, 2)", "open('ran', 'w')", parameters={"n": "many"}, rulesVersion=2)
     assert outcome["reason"] == 'cell 1: the parameter "n" must be a number, like its default in the notebook'
     assert not (root / "a/ran").exists()
+
+
+def test_a_stored_value_that_would_be_true_only_as_text_fails_the_run(run, root):
+    outcome = run("import os; send = os.getenv('SEND')", "if send: open('sent', 'w')", parameters={"send": "false"}, rulesVersion=2)
+    assert (outcome["status"], (root / "a/sent").exists()) == ("failed", False)
+    assert '"send: bool"' in outcome["reason"]
+
+
+@pytest.mark.slow
+def test_a_stored_number_without_a_type_stays_text(run):
+    assert run("limit = None", "print([limit])", parameters={"limit": "30"}, rulesVersion=2)["status"] == "succeeded"
+    assert files.read_log("k", 0)["text"].endswith("\n['30']\n")
 
 
 def test_input_fails_at_once_and_the_failure_names_the_cell(run, root):
@@ -548,6 +560,53 @@ def test_a_pipeline_keeps_its_status_and_a_handled_error_in_it_fails_nothing(run
     )
     assert outcome["status"] == "succeeded", outcome
     assert (root / "a/seen").read_text() == "b\n3\n"
+
+
+SCRIPTS = {
+    "logs.py": "import logging\ntry: 1 / 0\nexcept Exception: logging.exception('retrying')",
+    "load.py": "raise ValueError('no data')",
+    "tool": "import logging, sys\ndef main():\n try: 1 / 0\n except Exception: logging.exception('x')\nmain(); sys.exit(len(sys.argv) > 1)",
+}
+
+
+@pytest.fixture
+def scripts(run, root, bash, monkeypatch):
+    monkeypatch.setenv("PATH", f"{os.path.dirname(sys.executable)}:{os.environ['PATH']}")
+    for name, source in SCRIPTS.items():
+        (root / "a" / name).write_text(f"#!{sys.executable}\n{source}")
+        (root / "a" / name).chmod(0o755)
+    (root / "a/load.sh").write_text("python load.py")
+
+
+@pytest.mark.usefixtures("scripts")
+def test_a_logged_traceback_fails_nothing_if_another_program_of_its_line_fails(run):
+    outcome = run(
+        "!python logs.py | grep absent",
+        "!python logs.py 2>&1 | tee log; grep absent log | wc -l",
+        "!python -m logs && test -e absent",
+        "!false; A=1 ./tool; exit 1",
+        "!for day in 1 2; do python tool | grep absent; done",
+    )
+    assert outcome["status"] == "succeeded", outcome
+
+
+@pytest.mark.slow
+@pytest.mark.usefixtures("scripts")
+@pytest.mark.parametrize(
+    "command",
+    [
+        "python logs.py; python load.py | grep absent",
+        "python load.py | cat; python logs.py; false",
+        "python logs.py && sh load.sh",
+        "python tool; python tool fail | cat",
+        "cd .; python load.py | while read line; do :; done",
+        "python load.py & wait $!",
+        "python load.py || exit 1",
+        "./load.py; true",
+    ],
+)
+def test_a_script_that_succeeds_does_not_excuse_one_that_fails(run, command):
+    assert run(f"!{command}")["reason"].startswith("cell 1: a script failed: ")
 
 
 @pytest.mark.slow

@@ -13,6 +13,7 @@ import multiprocessing.process
 import os
 import re
 import shlex
+import shutil
 import subprocess
 import sys
 import tempfile
@@ -38,10 +39,17 @@ SCRIPT_ERROR = re.compile(
     r"(?:Traceback \(most recent call last\):|  File .*, line \d+)\r\n(?:(?: .*|\r)\n)+(.+)"
     r"|python[\d.]*: ((?:can't open file|No module named) .+)"
 )
-# In a pipeline or a list, the shell returns only the last status. These traps of Bash note an unhandled failure before that. `pipefail`
-# would change what the command does. Python exits with 1 after an exception, and with 2 if it finds no script.
-COMPOUND = re.compile(r"[|;\n]")
-TRAPS = {"DEBUG EXIT": '" ${PIPESTATUS[*]}" == *" "[12]" "*', "ERR": "$BASH_COMMAND == *python*"}
+FIRST_FRAME = re.compile(r'Traceback .*\n  File "(.*)", line \d+, in (\S+)')
+# In a pipeline or a list, the shell returns only the last status, so traps of Bash log the others. `pipefail` would change what the command
+# does. `$_` is the last argument, so that it keeps its value.
+COMPOUND = re.compile(r"[|;\n]|&&")
+TRAP = """printf '%s\\0' {event} "${{PIPESTATUS[*]}}" "$BASH_COMMAND" "$_" >>{log}"""
+# The traps miss the commands of a subshell and of a compound command in a pipeline, and the status of a background command.
+UNTRACED = re.compile(
+    r"(^|[|;&\n]|\b(do|then|else|if|while|until))\s*\(|\|&?\s*(\{|(if|for|while|until|case)\b)"
+    r"|(\}|\b(done|fi|esac)\b)[^;\n]*\||(?<![&>|])&(?![&>])"
+)
+WITHOUT_STATUS = re.compile(r"(for|case|exit)\b")
 REDIRECTED_SCRIPT = re.compile(r"\s*\S*python[\d.]*\s(?!.*(?:[|;\n]|&&)).*[2&]>")
 COLORS = re.compile(r"\x1b\[[\d;]*m")
 MAX_PRINTED_CHARACTERS = 1 << 16
@@ -247,32 +255,84 @@ class _Recorder:
         return getattr(self._stream, name)
 
 
+class _Trap(NamedTuple):
+    event: str
+    # Those of the last pipeline that has ended.
+    statuses: list[str]
+    command: str
+
+
+def _runs_python(command: str) -> bool:
+    with suppress(OSError, ValueError, StopIteration):
+        program = next(word for word in shlex.split(command) if "=" not in word)
+        with open(shutil.which(program) or "", "rb") as file:
+            if re.match(rb"#!.*python", file.read(256)):
+                return True
+    return "python" in command
+
+
+def _has_failed_inside(trap: _Trap) -> bool:
+    """Python exits with 1 after an exception, and with 2 if it finds no script."""
+    return bool({"1", "2"} & set(trap.statuses[:-1])) or (trap.event == "ERR" and _runs_python(trap.command))
+
+
+def _successful_scripts(line: str, traps: list[_Trap]) -> list[str]:
+    """Returns the line's Python commands, if all of them are known to have succeeded."""
+    if UNTRACED.search(line) or not traps or traps[-1].event != "EXIT":
+        return []
+    # The DEBUG trap runs before each simple command, and before the other traps.
+    started = [trap for k, trap in enumerate(traps[:-1]) if trap.event == traps[k + 1].event == "DEBUG"]
+    started = [trap for trap in started if not WITHOUT_STATUS.match(trap.command)]
+    ended: set[tuple[str, str]] = set()
+    statuses = traps[-1].statuses
+    # The number of statuses is the length of the last pipeline, whose first command has seen the statuses of the one before.
+    while started and statuses:
+        pipeline = started[-len(statuses) :]
+        del started[-len(statuses) :]
+        ended.update((trap.command, statuses[k]) for k, trap in enumerate(pipeline))
+        statuses = pipeline[0].statuses
+    scripts = [(command, status) for command, status in ended if _runs_python(command)]
+    return [command for command, _ in scripts] if all(status == "0" for _, status in scripts) else []
+
+
+def _is_logged(error: str, scripts: list[str]) -> bool:
+    """Whether a traceback comes from these successful commands. An uncaught one begins in a main module, which `make` may have started."""
+    if not (scripts and (frame := FIRST_FRAME.match(error))):
+        return False
+    name = " -c" if frame[1] == "<string>" else os.path.basename(re.sub(r"(/__main__)?\.py$", "", frame[1]))
+    return frame[2] not in ("<module>", "_run_module_as_main") or any(re.search(rf"{re.escape(name)}\b", each) for each in scripts)
+
+
 def _watch_shell_commands() -> None:
-    """Records the exceptions that `!command` prints. Only its exit status tells an uncaught one from a logged one."""
+    """Records the exceptions that `!command` prints. Only the exit statuses tell an uncaught one from a logged one."""
     module: Any = sys.modules["ipykernel.zmqshell"]
     system = module.system
 
-    def run(command: str) -> tuple[Any, bool]:
-        """Returns the exit status, and whether any part of the command has failed."""
+    def run(command: str) -> tuple[Any, list[_Trap]]:
         if not (COMPOUND.search(command) and os.environ.get("SHELL", "").endswith("bash")):
-            return (status := system(command)), bool(status)
-        with tempfile.NamedTemporaryFile() as mark:
-            actions = {events: f'[[ {test} ]] && echo >{shlex.quote(mark.name)}' for events, test in TRAPS.items()}
-            script = "".join(f"trap {shlex.quote(action)} {events}; " for events, action in actions.items()) + command
+            return system(command), []
+        with tempfile.NamedTemporaryFile() as log:
+            actions = {event: TRAP.format(event=event, log=shlex.quote(log.name)) for event in ("ERR", "EXIT", "DEBUG")}
+            script = "".join(f"trap {shlex.quote(action)} {event}; " for event, action in actions.items()) + command
             # The shell inherits Python's ignored SIGPIPE, with which a program whose reader has finished would exit with 1 too.
             status = system(f'exec env --default-signal=PIPE "$SHELL" -c {shlex.quote(script)}')
-            return status, bool(status or mark.read(1))
+            fields = os.fsdecode(log.read()).split("\0")
+        return status, [_Trap(fields[k], fields[k + 1].split(), fields[k + 2]) for k in range(0, len(fields) - 4, 4)]
 
     def record(command: str) -> Any:
         recorder: Any = _Recorder(sys.stdout)
         with redirect_stdout(recorder):
-            status, has_failed = run(command)
-        errors = ["".join(error) for error in SCRIPT_ERROR.findall(COLORS.sub("", recorder.text))]
-        if not errors and status in (1, 2) and REDIRECTED_SCRIPT.match(command):
-            errors = [f"it exited with status {status}, and its errors were redirected"]
-        for error in errors[-1:]:
-            kind = "script" if has_failed else "traceback"
-            _failures.setdefault((kind, _request()), Problem(kind, error, _request(), has_failed))
+            status, traps = run(command)
+        printed = list(SCRIPT_ERROR.finditer(COLORS.sub("", recorder.text)))
+        uncaught: list[str] = []
+        if printed and (status or any(map(_has_failed_inside, traps))):
+            scripts = _successful_scripts(command, traps)
+            uncaught = [error[1] or error[2] for error in printed if not _is_logged(error[0], scripts)]
+        elif status in (1, 2) and REDIRECTED_SCRIPT.match(command):
+            uncaught = [f"it exited with status {status}, and its errors were redirected"]
+        for error in (uncaught or [error[1] or error[2] for error in printed])[-1:]:
+            kind = "script" if uncaught else "traceback"
+            _failures.setdefault((kind, _request()), Problem(kind, error, _request(), bool(uncaught)))
         return status
 
     module.system = record

@@ -4,6 +4,9 @@ Injects parameters as papermill does: in a new cell after the one that is tagged
 A value's type is that of its annotation, or else that of its default. `inject` uses what the cell's syntax shows. During a run, `resolve`
 asks the kernel for the type of each default, which may be computed.
 
+A value without a type is text, so `check` refuses one that may be meant as something else. A run can still meet such a value, as after an
+edit of the notebook. It passes on a number as text, which notebooks of earlier releases convert, but fails for `false` or `0`.
+
 A job that 0.5.0 stored has no `rulesVersion` until it is edited. Its run fails if a value differs from the one that it had then.
 """
 
@@ -20,7 +23,7 @@ from nbformat import NotebookNode, v4
 from .declarations import Declaration, declarations_in
 from .files import Json
 from .usage import Variable, is_loaded_in
-from .values import kind_named
+from .values import apparent_kind, is_true_only_as_text, kind_named
 
 INJECTED = "injected-parameters"
 NO_EFFECT = 'the parameter "{}" would have no effect, because'
@@ -92,19 +95,16 @@ def _require_effect(notebook: NotebookNode, name: str, folder: Path) -> None:
         raise JobError(f'{NO_EFFECT.format(name)} only the cell with the tag "parameters" reads it. Move that code to a later cell')
 
 
-def _warnings(notebook: NotebookNode, parameters: dict[str, str], declared: Declarations) -> list[str]:
-    if _index_of(notebook, "parameters") is None:
-        return ['no cell has the tag "parameters", so the values are text']
-    warnings: list[str] = []
-    for name in parameters:
-        advice = f'To state its type, annotate it in the notebook, as in "{name}: int" (or str, bool, float, list, dict, date, Path)'
-        if name not in declared:
-            warnings.append(f'"{name}" stays text, because the cell with the tag "parameters" does not assign it. {advice}')
-        elif not declared[name].kinds and declared[name].kind is None:
-            warnings.append(f'"{name}" gets the type of its computed default, so only a run can check the value. {advice}')
-        elif not declared[name].kinds:
-            warnings.append(f'"{name}" stays text, because neither an annotation nor its default gives a supported type. {advice}')
-    return warnings
+def _ambiguities(parameters: dict[str, str], declared: Declarations) -> dict[str, str]:
+    """Describes the values that get no type, but do not look like text. It shows no value, because that may be a password."""
+    found: dict[str, str] = {}
+    for name, text in parameters.items():
+        declaration = declared.get(name, Declaration())
+        if declaration.kind is not None and not declaration.kinds and (kind := apparent_kind(text)):
+            annotate = 'annotate it in the cell with the tag "parameters", as in'
+            advice = f'For None, leave it out. For text, {annotate}' if kind == "None" else f'To state one, {annotate} "{name}: {kind}" or'
+            found[name] = f'the parameter "{name}" has no type, so the notebook gets it as text. {advice} "{name}: str"'
+    return found
 
 
 def _differences(notebook: NotebookNode, parameters: dict[str, str], declared: Declarations) -> list[str]:
@@ -122,10 +122,10 @@ def _differences(notebook: NotebookNode, parameters: dict[str, str], declared: D
     return differences
 
 
-def inject(notebook: NotebookNode, parameters: dict[str, str], language: str, folder: Path) -> list[str]:
-    """Inserts the cell with the values, and returns warnings. Raises JobError if a parameter is invalid or would have no effect."""
+def inject(notebook: NotebookNode, parameters: dict[str, str], language: str, folder: Path) -> None:
+    """Inserts the cell with the values. Raises JobError if a parameter is invalid or would have no effect."""
     if not parameters:
-        return []
+        return
     if language.lower() != "python":
         raise JobError(f"parameters need a Python kernel, but this one runs {language}")
     if invalid := [name for name in parameters if not name.isidentifier() or keyword.iskeyword(name)]:
@@ -140,14 +140,20 @@ def inject(notebook: NotebookNode, parameters: dict[str, str], language: str, fo
     notebook.cells.insert(0 if tagged is None else tagged + 1, cell)
     for name in parameters:
         _require_effect(notebook, name, folder)
-    return _warnings(notebook, parameters, declared)
 
 
-def describe(notebook: NotebookNode, parameters: dict[str, str]) -> Json:
-    """Returns the notebook's parameters for a form, and how the rules of 0.5.0 differ for the given values."""
+def check(notebook: NotebookNode, parameters: dict[str, str]) -> Json:
+    """Returns the notebook's parameters for a form, warnings, and how the rules of 0.5.0 differ. Raises JobError for an ambiguous value."""
     declared = declarations_in(_tagged_source(notebook))
+    for ambiguity in _ambiguities(parameters, declared).values():
+        raise JobError(ambiguity)
+    warnings = [
+        f'"{name}" gets the type of its computed default, so only a run can check the value. To state its type, annotate it: "{name}: int"'
+        for name, each in declared.items()
+        if name in parameters and each.kind is None and not each.kinds
+    ]
     listed = [{"name": name, "expected": each.expected, "default": each.default[:200]} for name, each in declared.items()]
-    return {"parameters": listed[:200], "differences": _differences(notebook, parameters, declared)}
+    return {"parameters": listed[:200], "warnings": warnings, "differences": _differences(notebook, parameters, declared)}
 
 
 async def resolve(client: Any, cell: NotebookNode, order: Json) -> list[str]:
@@ -168,5 +174,9 @@ async def resolve(client: Any, cell: NotebookNode, order: Json) -> list[str]:
             declared[name] = replace(declaration, kind=kind or declaration.kind or "None")
     if "rulesVersion" not in order and (differences := _differences(client.nb, parameters, declared)):
         raise JobError(f"{differences[0]}. Check the notebook, then edit the job to accept the current rules")
+    ambiguities = _ambiguities(parameters, declared)
+    for name, ambiguity in ambiguities.items():
+        if is_true_only_as_text(parameters[name]):
+            raise JobError(ambiguity)
     cell.source = _cell_source(parameters, declared)
-    return _warnings(client.nb, parameters, declared)
+    return list(ambiguities.values())

@@ -45,7 +45,7 @@ from .ending import (
     with_note,
 )
 from .files import Json
-from .parameters import JobError, describe, inject, resolve
+from .parameters import JobError, check, inject, resolve
 
 PR_SET_PDEATHSIG, PR_SET_CHILD_SUBREAPER = 1, 36
 SAVE_EVERY_S = 2
@@ -61,8 +61,8 @@ STOP_REASONS = {signal.SIGUSR1: "it was cancelled", signal.SIGUSR2: "it exceeded
 prctl = ctypes.CDLL(None).prctl
 
 
-def prepare(order: Json) -> tuple[NotebookNode, str, list[str]]:
-    """Returns the notebook without outputs and with its parameters, its kernel's name, and warnings."""
+def prepare(order: Json) -> tuple[NotebookNode, str]:
+    """Returns the notebook without outputs and with its parameters, and its kernel's name."""
     try:
         notebook = nbformat.reads((notebook_root() / order["notebook"]).read_text(encoding="utf-8"), as_version=4)
         kernel = notebook.metadata.get("kernelspec", {}).get("name") or "python3"
@@ -79,7 +79,8 @@ def prepare(order: Json) -> tuple[NotebookNode, str, list[str]]:
     except NoSuchKernel as error:
         raise JobError(f'the kernel "{kernel}" is not installed') from error
     folder = (notebook_root() / order["notebook"]).parent
-    return notebook, kernel, inject(notebook, order["parameters"], language, folder)
+    inject(notebook, order["parameters"], language, folder)
+    return notebook, kernel
 
 
 def _load_converter() -> None:
@@ -305,9 +306,9 @@ def main() -> None:
     prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0)
     execution = None
     try:
-        notebook, kernel, warnings = prepare(order)
+        notebook, kernel = prepare(order)
         if sys.argv[1:] == ["check"]:
-            report = {"error": None, "warnings": warnings, **describe(notebook, order["parameters"])}
+            report = {"error": None, **check(notebook, order["parameters"])}
         else:
             execution = Execution(order, notebook, kernel)
             report = asyncio.new_event_loop().run_until_complete(execution.run())

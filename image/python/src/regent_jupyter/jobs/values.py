@@ -93,5 +93,20 @@ def source_of(text: str, kinds: tuple[str, ...], items: tuple[str, ...] = ()) ->
     return None
 
 
+def apparent_kind(text: str) -> str | None:
+    """Returns the kind that a value without a type may be meant as, or None if it is plainly text."""
+    if text.strip().lower() in ("yes", "no", "on", "off"):
+        return "bool"
+    if re.fullmatch(r"0\d+", text):
+        return None
+    kinds = ("list", "dict") if text.lstrip().startswith(("[", "{")) else ("bool", "None", "int", "float")
+    return next((kind for kind in kinds if source_of(text, (kind,))), None)
+
+
+def is_true_only_as_text(text: str) -> bool:
+    kind = apparent_kind(text)
+    return kind is not None and source_of(text, (kind,)) in ("False", "None", "0", "0.0", "[]", "{}")
+
+
 def expectation_of(kinds: tuple[str, ...]) -> str:
     return " or ".join(dict.fromkeys(KINDS[kind] for kind in kinds if kind != "int" or "float" not in kinds))
