@@ -1,3 +1,4 @@
+import type { Change, ChangePlan } from '../domain/changes/changes.ts';
 import type { ClusterStatus } from '../domain/monitoring/status.ts';
 import type { Node } from '../ports/node-shell.ts';
 import type { Scrape } from '../util/metrics-registry.ts';
@@ -28,8 +29,10 @@ export interface DaemonContext extends FeaturePorts, DaemonLog, EventLog, Inspec
   readonly extendStatus: (fields: (status: ClusterStatus) => Partial<ClusterStatus>) => void;
   /** Further metrics of the active daemon, by collector name. Each resolves to the function that adds its samples. */
   readonly collectors: Map<string, () => Promise<(scrape: Scrape) => void>>;
+  /** Each may refuse a change by throwing, before any of it is stored. A dry run skips them. */
+  readonly beforeApply: Set<(plan: ChangePlan) => void>;
   /** Awaited after `apply` has stored a change. Each resolves to warnings. */
-  readonly afterApply: Set<() => Promise<readonly string[]>>;
+  readonly afterApply: Set<(change: Change) => Promise<readonly string[]>>;
   /** Awaited before a teardown is confirmed to its caller. Each resolves to warnings. */
   readonly afterTearDown: Set<() => Promise<readonly string[]>>;
   /** The task ids of the containers that the disk guard last found unfit for Jupyter. */

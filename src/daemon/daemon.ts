@@ -69,6 +69,7 @@ export async function runDaemon(given: GivenSettings, extraFeatures: readonly Fe
     status: () => statusFields.reduce<ClusterStatus>((status, fields) => ({ ...status, ...fields(status) }), statusOf(daemon)),
     extendStatus: (fields) => void statusFields.push(fields),
     collectors: new Map(),
+    beforeApply: new Set(),
     afterApply: new Set(),
     afterTearDown: new Set(),
     onFullDisk: new Set(),

@@ -40,7 +40,7 @@ export async function prepareDaemon(settings: GivenSettings, config: unknown, is
 
 async function localMode(settings: GivenSettings): Promise<DaemonMode> {
   const { verification } = await import('../operations/verify/feature.ts');
-  const { savedSize } = await import('./local/access/saved-size.ts');
+  const { savedChanges } = await import('./local/apply/saved-changes.ts');
   const { localReplicas } = await import('./local/share/replicas.ts');
   const { neighbourListeners } = await import('./local/network/neighbour-ports.ts');
   const { ownNetworks } = await import('./local/network/addresses.ts');
@@ -54,7 +54,7 @@ async function localMode(settings: GivenSettings): Promise<DaemonMode> {
       () => neighbourListeners(settings.name),
     ),
     hiddenDestinations(cluster === null ? [] : ownNetworks(cluster)),
-    savedSize,
+    savedChanges,
     statusReport(localReplicas),
     notifications(),
   ];

@@ -8,7 +8,6 @@ import { listUserFolder, readUserFile } from '../../util/user-paths.ts';
 import { readKeyFile } from '../store/key-file.ts';
 import { isPlainName, type ClusterState } from './manifest.ts';
 import { defaultsOf, pickValues, valuesOf, withoutIdleCache, type SettingValues } from '../../domain/settings/effective.ts';
-import { isChangedByApi } from '../../domain/settings/effects.ts';
 import { withoutFormerDefaults, withoutRetired } from '../../domain/settings/retired.ts';
 
 type Saved = Pick<ClusterState, 'settings' | 'defaults' | 'addresses'> & { readonly imageInputs: Readonly<Record<string, string>> };
@@ -45,9 +44,7 @@ export async function readHostFiles(
   const isLocal = saved !== null;
   const settings: Readonly<Record<string, string>> = {
     ...pickValues(deployed?.values ?? {}, ({ commands }) => commands.includes('up') && !commands.includes('run')),
-    ...(saved === null
-      ? pickValues(valuesOf(effective), ({ fallback }, value) => value !== String(fallback))
-      : { ...saved.settings, ...unsavedChanges(effective, saved) }),
+    ...(saved === null ? pickValues(valuesOf(effective), ({ fallback }, value) => value !== String(fallback)) : saved.settings),
     nodes: String(effective.nodes),
   };
 
@@ -76,12 +73,6 @@ export async function readHostFiles(
     addresses: saved?.addresses ?? {},
     tlsFiles: isLocal ? await readFolder(join(stateFolder, 'tls')) : {},
   };
-}
-
-/** The values that were sent directly to the API. The setting `image` of a local cluster names an archive, and the API's only a tag. */
-function unsavedChanges(effective: Settings, { settings, defaults = valuesOf(effective) }: Saved): SettingValues {
-  const known = { ...defaults, ...settings };
-  return pickValues(valuesOf(effective), (spec, value) => isChangedByApi(spec) && spec.flag !== 'image' && value !== known[spec.flag]);
 }
 
 /** `null` if there is no regular file at the path. */

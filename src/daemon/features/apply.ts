@@ -85,6 +85,7 @@ export const apply: Feature = (daemon) => {
       nameOf,
     });
     if (plan.rolloutId !== null && !plan.isResumed && settings.containerizer === 'mesos') await requireSafeAgent(settings);
+    if (!dryRun) for (const check of daemon.beforeApply) check(plan);
     const to = toSpec(plan.to);
     const isStored = (snapshot: Snapshot): boolean => !snapshot.hasTag('savingCommand');
     // A request that resumes a rollout in progress keeps its kernel timeout, unless it sets another one.
@@ -105,7 +106,7 @@ export const apply: Feature = (daemon) => {
       await command(actor, { type: 'daemon.logLevel', level: plan.to.logLevel }, isStored);
     const { egress } = change;
     if (!dryRun && egress !== undefined && egress !== plan.from.egress) await command(actor, { type: 'daemon.egress', egress }, isStored);
-    const late = dryRun || egress === undefined ? [] : await Promise.all([...daemon.afterApply].map((settle) => settle()));
+    const late = dryRun ? [] : await Promise.all([...daemon.afterApply].map((settle) => settle(change)));
     return { ...plan, warnings: [...plan.warnings, ...late.flat(), ...unapplied(expected, { ...settings, nodes: context().size })] };
   });
 

@@ -108,7 +108,8 @@ export function egress(
       seen = entries().join(',');
       void check();
     });
-    afterApply.add(async () => {
+    afterApply.add(async (change) => {
+      if (change.egress === undefined) return [];
       // Check twice, because the first check may only await pending work for the previous value.
       const failure = await Promise.race([check().then(check), delay(applyTimeoutMs, 'timed out', { ref: false })]);
       const reason = failure ?? (await awaitRouters().catch(errorMessageOf));

@@ -19,7 +19,7 @@ export function hiddenDestinations(own: readonly OwnNetwork[]): Feature {
     }
 
     onSnapshot(actor, () => void (checked === entries().join() || check()));
-    afterApply.add(check);
+    afterApply.add(async ({ egress }) => (egress === undefined ? [] : check()));
     extendStatus(() => (egressWarnings.length === 0 ? {} : { egressWarnings }));
   };
 }

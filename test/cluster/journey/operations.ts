@@ -11,6 +11,7 @@ import { until } from '../../support/deadline.ts';
 import { writeNotebook } from '../../support/job-notebooks.ts';
 import { asUser, docker, eventually, idOf, members, succeeds } from '../rig/lifecycle/etcd-client.ts';
 import { assertRecoveredFrom, endEtcd, killEtcd, loseQuorum } from '../rig/lifecycle/last-copy.ts';
+import { apiChangeTests } from '../rig/operations/api-changes.ts';
 import { fileOperationTests } from '../rig/operations/file-operations.ts';
 import { jobTests } from '../rig/operations/jobs.ts';
 import { typeInTerminal } from '../rig/terminal.ts';
@@ -42,6 +43,8 @@ export function scheduledJobTests(): void {
 }
 
 export function applyTests(): void {
+  apiChangeTests();
+
   test('a new memory limit waits for a program in a terminal, and reaches every container without a failed request', async () => {
     await using jupyter = await openJupyter();
     const id = await jupyter.startKernel();

@@ -19,6 +19,7 @@ import { listening } from '../../contract/servers.ts';
 import { until } from '../../support/deadline.ts';
 import { effectiveValues } from '../../support/effective-settings.ts';
 import { freePort } from '../../support/free-ports.ts';
+import { apiChangeTests, apiRestartTests } from './operations/api-changes.ts';
 import { newClient, privateFile, settingsUnderLoadTests, underLoad } from './operations/apply-settings.ts';
 import { hostDatabaseTests } from './operations/databases.ts';
 import { healthy, listen, main, name, regent, removeCluster, scratch, startCluster, tryRegent } from './test-cluster.ts';
@@ -185,3 +186,5 @@ test('a restored cluster has the settings of its original', async () => {
 });
 
 hostDatabaseTests();
+apiChangeTests();
+apiRestartTests();

@@ -37,7 +37,8 @@ test('apply and the status name the pool for as long as it hides a destination',
   const actor = { getSnapshot: () => ({ context: { commands: {} } }), subscribe: () => {} };
   const daemon = { settings, actor, afterApply, extendStatus: (fields: () => object) => extensions.push(fields) };
   await hiddenDestinations(ownNetworks(await plan('none')))(daemon as unknown as DaemonContext);
-  const [apply = assert.fail('no hook')] = afterApply;
+  const [hook = assert.fail('no hook')] = afterApply;
+  const apply = () => hook({ egress: settings.egress.join() });
   const egressWarnings = await apply();
   assert.match(egressWarnings.join(), /^egress: the cluster's pool 10.60.0.0\/16 hides 10.60.3.4 from notebooks.*up --pool CIDR/);
   assert.deepEqual(extensions[0]?.(), { egressWarnings });

@@ -110,16 +110,6 @@ test('a start and a restore keep every default, even if this release has another
   assert.deepEqual(lost, ['image', 'data', 'listen', 'mesos', 'mesos-principal', 'containerizer', 'stall-ms', 'checkpoints', 'inspect']);
 });
 
-test('a local restore keeps a value that was sent directly to the API, and that the saved settings therefore lack', async () => {
-  const [given, taken] = [{ egress: 'internet' }, { mem: '900' }];
-  const { settings } = await localBackup(given, taken);
-  for (const applied of [{ egress: 'none' }, { mem: '2048' }, { cpus: '2' }, { kernels: 'spread' }, { 'log-level': 'debug' }]) {
-    const manifest = await backUp({ ...given, ...taken, image: 'regent-node:abc', ...applied });
-    assert.deepEqual(manifest.settings, { ...settings, ...applied });
-    assert.partialDeepStrictEqual(await restoreLocally(manifest), applied);
-  }
-});
-
 test('the stored default of mem gives way on a machine that is too small, but a given value does not', () => {
   const memOn = (machineMib: number, saved: SettingValues = {}) =>
     withFittingMemory(mergeSettings([], {}, { saved, defaults: { mem: '2048' }, running: {} }), machineMib, output.err).settings.mem;
