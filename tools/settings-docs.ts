@@ -75,10 +75,10 @@ See [regent.yaml](../regent.yaml) for an example, and [${schemaFile}](../${schem
 | Time | With a unit: \`250ms\`, \`2s\`, \`1h30m\`. A plain number for the \`-ms\` settings |
 | Switch | \`true\`, \`yes\`, \`on\`, \`1\`; \`false\`, \`no\`, \`off\`, \`0\`. Switches and keywords ignore case |
 | Address | \`127.0.0.1:8888\`, \`localhost:8888\`, or \`8888\` for loopback |
-| List | A YAML list, or items separated by commas or spaces |
+| List | A YAML list, or items separated by commas or spaces. \`[]\` in a file empties a saved list |
 | Path | A leading \`~\`, \`~USER\` or \`$HOME\` is expanded; under sudo, \`~\` is usually root's home |
 
-A value with two plausible readings, such as \`010\`, \`1.000\`, \`2GB\` or \`egress: []\`, gets a warning that names the one in use.
+A value with two plausible readings, such as \`010\`, \`1.000\` or \`2GB\`, gets a warning that names the one in use.
 
 A relative path in a file starts at the file's directory; in an option, a variable or a pipe, at the working directory.
 

@@ -48,7 +48,9 @@ export function parseConfig(file: string, text: string, isGenerated = false): Re
         next: 'Remove one of them.',
       });
     const scalars = scalarsOf(value, document, spec, place).filter((scalar) => scalar.value !== null);
-    const joined = scalars.length === 0 ? undefined : scalars.map((scalar) => textOf(scalar, spec)).join(',');
+    // With `run`, the default of egress allows everything.
+    const empty = flag === 'egress' ? 'none' : undefined;
+    const joined = scalars.length === 0 ? empty : scalars.map((scalar) => textOf(scalar, spec)).join(',');
     entries.set(flag, {
       place,
       line,

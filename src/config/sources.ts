@@ -78,6 +78,7 @@ export function sourcesOf(
   ];
   return sources.map(({ place, values, directory = '.', entries }, index) => ({
     place,
+    emptied: settingSpecs.filter(({ flag, isList }) => isList && entries?.has(flag) && values[flag] === undefined).map(({ flag }) => flag),
     values: byFlag((spec) => {
       const { flag } = spec;
       const typed = values[flag];
@@ -85,10 +86,7 @@ export function sourcesOf(
       const entry = entries?.get(flag);
       const isOverridden = sources.slice(index + 1).some((later) => later.values[flag] !== undefined);
       const text = typed === undefined ? undefined : canonicalText(spec, typed, place(flag));
-      const doubts = typed === undefined || text === undefined ? [] : [...doubtsAbout(spec, entry?.source ?? typed, text)];
-      // With `run`, the default allows everything.
-      if (flag === 'egress' && entry !== undefined && typed === undefined)
-        doubts.push('an empty value selects the default. To allow nothing, write "none".');
+      const doubts = typed === undefined || text === undefined ? [] : doubtsAbout(spec, entry?.source ?? typed, text);
       if (!isOverridden) for (const doubt of doubts) warn(`${place(flag)}: ${doubt}`);
       const resolve = (path: string): string => resolvePath({ flag, place: place(flag), text: path, directory }, home);
       if (text !== undefined && spec.mapPaths !== undefined) return spec.mapPaths(text, resolve);

@@ -69,7 +69,6 @@ const remoteLookingFolder: Rule = ({ placeholder, typed }) =>
 /** One item of `egress` that opens more, or less, than it may seem to. */
 function egressItem(item: string): string | false {
   if (/^(all|any|\*)$/i.test(item)) return 'is read as "internet", which excludes private networks. Write "internet" or "direct".';
-  if (/^[a-z+]+:\/\//i.test(item) && !/:\d+\/?$/.test(item)) return 'opens every port of the host. Omit the scheme, or add the port.';
   if (item.startsWith('.'))
     return `opens ${item.slice(1)} as well as its subdomains. Write "*${item}", and add "${item.slice(1)}" if needed.`;
   const network = parseNetwork(item);

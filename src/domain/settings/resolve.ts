@@ -13,6 +13,8 @@ export interface SettingSource {
   readonly place: (flag: string) => string;
   /** Canonical text by flag name. */
   readonly values: Readonly<Record<string, string | undefined>>;
+  /** The list settings that it names without any item. */
+  readonly emptied?: readonly string[];
 }
 
 /**

@@ -89,7 +89,7 @@ describe('a value', () => {
     ['host-names', ['a.example.org', 'b.example.org'], 'a.example.org, b.example.org', 'A.example.org b.example.org.,'],
     ['egress', ['none'], 'None', 'off', 'false'],
     ['egress', ['internet'], 'INTERNET', 'all', 'true'],
-    ['egress', ['pypi.org', '*.example.org:443'], 'pypi.org, *.example.org:443', 'https://PyPI.org/ *.example.org.:443,'],
+    ['egress', ['pypi.org', '*.example.org:443'], 'pypi.org, *.example.org:443', 'PyPI.org https://*.example.org./,'],
     ['egress', ['example.org', '*.example.org'], '.example.org'],
     ['egress', ['xn--bcher-kva.example'], 'bücher.example'],
     ['egress', ['internet', '10.1.0.0/16', 'fd00::1', '[fd00::2]:80', 'node:80'], 'internet 10.1.0.0/16 FD00::1 [fd00::2]:80 node:80'],
@@ -165,6 +165,24 @@ describe('a value', () => {
   });
 });
 
+test('a URL in egress opens only its own port', () => {
+  const egress = 'https://a.org http://b.org/ https://c.org:8443 ssh://d.org:22';
+  assert.deepEqual(read({ egress }).egress, ['a.org:443', 'b.org:80', 'c.org:8443', 'd.org:22']);
+  assertRefused(() => read({ egress: 'postgres://db.org' }), /not allowed/);
+});
+
+test('an empty list in a file allows nothing, whatever was saved or is the default', () => {
+  const saved = { egress: 'internet', 'allow-origin': 'https://a.org', 'trusted-proxy': '127.0.0.1' };
+  for (const empty of ['[]', '']) {
+    const options = { config: file(`egress: ${empty}\nallow-origin: ${empty}`) };
+    const { explicit } = mergeSettings(sourcesOf(options, {}), options, { saved, running: {} });
+    assert.deepEqual(explicit, { egress: 'none', 'trusted-proxy': '127.0.0.1' });
+    assert.throws(() => mergeSettings(sourcesOf(options, {}), options, { saved, running: { 'allow-origin': 'https://a.org' } }), {
+      next: /--unset allow-origin/,
+    });
+  }
+});
+
 test('a mistyped path is pointed out before the advice to stop a running cluster', () => {
   for (const flag of ['notebook-dir', 'calico-bin', 'backup-password-file']) {
     const change = (path) => () =>
@@ -187,7 +205,6 @@ describe('a value with two readings', () => {
     ['mesos', 'http://192.0.2.010:5050', 'http://192.0.2.010:5050', /which is 192.0.2.8/, 'http://192.0.2.10:5050', 'http://192.0.2.01'],
     ['egress-proxy', 'u:secret@192.0.2.011:1', 'http://u:secret@192.0.2.011:1', /^(?!.*secret).*which is 192.0.2.9/],
     ['egress', 'all', ['internet'], /excludes private networks/, 'internet', 'direct', 'off'],
-    ['egress', 'a.org https://pypi.org', ['a.org', 'pypi.org'], /"https:..pypi.org" opens every port/, 'https://pypi.org:443/'],
     ['egress', '.example.org', ['example.org', '*.example.org'], /as well as its subdomains/, 'example.org,*.example.org'],
     ['egress', '192.0.2.7/24', ['192.0.2.7/24'], /all of 192.0.2.0\/24/, '192.0.2.0/24', '192.0.2.7', '192.0.2.7/32'],
   ];
@@ -205,8 +222,6 @@ describe('a value with two readings', () => {
     const files: readonly (readonly [string, Partial<Settings>, RegExp])[] = [
       ['backup-keep: 1.000', { backupKeep: 1 }, /key backup-keep \(line 1\): "1.000" .*as 1\. .*"1000"/],
       ['%YAML 1.1\n---\nmem: 0512', { mem: 330 }, /read as 330/],
-      ['egress: []', {}, /selects the default/],
-      ['egress:', {}, /selects the default/],
     ];
     for (const [text, expected, warning] of files) {
       assert.deepEqual(fromFile(text), { ...readSettings([]), ...expected });

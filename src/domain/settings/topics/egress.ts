@@ -16,13 +16,14 @@ const resemblesKeyword = (entry: string): boolean =>
 const isHostEntry = (entry: string): boolean => parseRule(entry) !== null && !resemblesKeyword(entry);
 
 /**
- * Converts a typed host or URL to an egress entry. A URL with a path stays invalid: the whole host would be opened. As in `no_proxy`,
- * `.example.org` includes `example.org`.
+ * Converts a typed host or URL to an egress entry. A URL with a path, or whose port is unknown, stays invalid: the whole host would be
+ * opened. As in `no_proxy`, `.example.org` includes `example.org`.
  */
 function normalizeHost(typed: string): string {
   const entry = typed
     .toLowerCase()
-    .replace(/^[a-z+]+:\/\/([^/]+)\/?$/, '$1')
+    .replace(/^(https?):\/\/([^/:]+)\/?$/, (_, scheme: string, host: string) => `${host}:${scheme === 'https' ? 443 : 80}`)
+    .replace(/^[a-z+]+:\/\/([^/]+:\d+)\/?$/, '$1')
     .replace(/\.(?=(:\d+)?$)/, '')
     .replace(/[\p{L}\p{N}.-]*\P{ASCII}[\p{L}\p{N}.-]*/u, (name) => URL.parse(`http://${name}`)?.hostname ?? name);
   return entry.startsWith('.') ? `${entry.slice(1)},*${entry}` : entry;

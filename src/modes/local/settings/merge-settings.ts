@@ -50,7 +50,7 @@ export function mergeSettings(
   const { name, tlsCert } = readSettings(sources);
   if (options['tls'] === false && tlsCert !== undefined)
     throw new UsageError('--no-tls cannot be combined with tls-cert', { next: 'Omit one of them.' });
-  const dropped = droppedBy(options);
+  const dropped = droppedBy(options, sources);
   const given: Record<string, string> = {};
   const inherited: Record<string, string> = {};
   const changes: Record<string, string | undefined> = {};
@@ -79,8 +79,11 @@ export function mergeSettings(
   return { settings, explicit, inherited, defaults };
 }
 
-/** The option that drops each saved setting, by flag. */
-export function droppedBy({ reset, unset, tls }: Readonly<Record<string, unknown>>): ReadonlyMap<string, string> {
+/** The option or the empty list that drops each saved setting, by flag. */
+export function droppedBy(
+  { reset, unset, tls }: Readonly<Record<string, unknown>>,
+  sources: readonly SettingSource[] = [],
+): ReadonlyMap<string, string> {
   const flags = savedSpecs.map(({ flag }) => flag);
   const named = typeof unset === 'string' ? unset.split(',').map((flag) => flag.trim()) : [];
   for (const flag of named) refuseRetired('--unset', flag);
@@ -88,6 +91,7 @@ export function droppedBy({ reset, unset, tls }: Readonly<Record<string, unknown
   if (unknown !== undefined)
     throw new UsageError(`--unset: unknown setting "${excerpt(unknown)}"`, { next: suggestSetting(unknown, flags) });
   return new Map([
+    ...sources.flatMap(({ emptied = [], place }) => emptied.map((flag) => [flag, place(flag)] as const)),
     ...(reset === true ? flags : []).map((flag) => [flag, '--reset'] as const),
     ...named.map((flag) => [flag, '--unset'] as const),
     // --no-tls also drops the certificate, which would otherwise enable TLS again.
