@@ -1,16 +1,13 @@
-/** Writes the TypeScript types of the messages in `mesos.proto`. Ready-made generators cannot describe the shape of Mesos' JSON. */
+/** Writes the TypeScript types of the scheduler API in `mesos.proto`. Ready-made generators cannot describe the shape of Mesos' JSON. */
 import { writeFileSync } from 'node:fs';
 import { fieldsOf, messageTypes, type Field } from '../src/protocols/mesos/schema.ts';
 
 export const mesosTypesFile = new URL('../src/protocols/mesos/generated/messages.ts', import.meta.url);
 
-/** The types that `encode` and `decode` accept. The others occur only inside these. */
+/** The scheduler API's types that `encode` and `decode` accept. The others occur only inside these. */
 const rootTypes = [
   'scheduler.Call',
   'scheduler.Event',
-  'master.Call',
-  'master.Response',
-  'master.Event',
   'MasterInfo',
   'Offer',
   'TaskInfo',

@@ -13,7 +13,7 @@ export const mediaTypes: Readonly<Record<Encoding, string>> = {
   json: 'application/json',
 };
 
-export type MessageType = keyof Messages;
+export type MessageType = keyof Messages | 'master.Call' | 'master.Response' | 'master.Event';
 
 /** A message in the shape of Mesos' JSON. */
 export type Message = { [field: string]: unknown };

@@ -44,31 +44,8 @@ function queryHandlers({ master, version, flags }: Program): Readonly<Record<str
   };
 }
 
-/** Call types that require a payload field of the same name, in lower case. */
-const callsWithPayload = new Set([
-  'GET_METRICS',
-  'SET_LOGGING_LEVEL',
-  'LIST_FILES',
-  'READ_FILE',
-  'UPDATE_WEIGHTS',
-  'RESERVE_RESOURCES',
-  'UNRESERVE_RESOURCES',
-  'CREATE_VOLUMES',
-  'DESTROY_VOLUMES',
-  'GROW_VOLUME',
-  'SHRINK_VOLUME',
-  'UPDATE_MAINTENANCE_SCHEDULE',
-  'START_MAINTENANCE',
-  'STOP_MAINTENANCE',
-  'DRAIN_AGENT',
-  'DEACTIVATE_AGENT',
-  'REACTIVATE_AGENT',
-  'UPDATE_QUOTA',
-  'SET_QUOTA',
-  'REMOVE_QUOTA',
-  'TEARDOWN',
-  'MARK_AGENT_GONE',
-]);
+/** The supported call types that require a payload field of the same name, in lower case. */
+const callsWithPayload = new Set(['GET_METRICS', 'UPDATE_MAINTENANCE_SCHEDULE', 'TEARDOWN']);
 
 export function answerOperator(program: Program, request: IncomingMessage, response: ServerResponse, body: Buffer): void {
   const call = readCall('master.Call', request, response, body);
