@@ -5,15 +5,7 @@ import { fieldsOf, messageTypes, type Field } from '../src/protocols/mesos/schem
 export const mesosTypesFile = new URL('../src/protocols/mesos/generated/messages.ts', import.meta.url);
 
 /** The scheduler API's types that `encode` and `decode` accept. The others occur only inside these. */
-const rootTypes = [
-  'scheduler.Call',
-  'scheduler.Event',
-  'MasterInfo',
-  'Offer',
-  'TaskInfo',
-  'TaskStatus',
-  'Resource',
-];
+const rootTypes = ['scheduler.Call', 'scheduler.Event', 'MasterInfo', 'Offer', 'TaskInfo', 'TaskStatus', 'Resource'];
 
 const scalarTypes: Readonly<Record<string, string>> = {
   string: 'string',

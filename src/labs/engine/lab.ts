@@ -1,5 +1,5 @@
 /** What a protocol must define to be played and searched: its nodes, its invariants, and how its state is displayed. */
-import type { LabNode, Move, World } from './world.ts';
+import type { ExternalEvent, LabNode, Move, World } from './world.ts';
 
 /**
  * An invariant of the protocol. The history that it needs is kept in `Ghost`, an auxiliary variable that no node sees (Lamport, "Specifying
@@ -22,7 +22,7 @@ export interface Lab<Ghost = unknown> {
   /** A short description of a message, such as `requestVote C → A (term 1)`. */
   readonly label: (message: { readonly type: string; readonly from: string; readonly to: string }) => string;
   /** The external events that are possible now, such as commands, crashes and restarts. */
-  readonly outside: (world: World) => readonly Extract<Move, { kind: 'event' }>[];
+  readonly outside: (world: World) => readonly ExternalEvent[];
 }
 
 /** All moves that are possible in this state. */

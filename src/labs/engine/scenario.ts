@@ -1,7 +1,7 @@
 /** Scenarios and their playback. Each step of a scenario has a title and the moves that it describes. */
 import type { EventObject } from 'xstate';
 import type { Lab } from './lab.ts';
-import { ImpossibleMove, beginWorld, makeMove, type Envelope, type Message, type Move, type World } from './world.ts';
+import { ImpossibleMove, beginWorld, makeMove, type Envelope, type ExternalEvent, type Message, type Move, type World } from './world.ts';
 
 /** Selects in-flight messages by some or all of their fields. A single delivery takes the oldest match. */
 export type MessageFilter = Readonly<Record<string, unknown>>;
@@ -20,12 +20,14 @@ export const deliverOne = (message: Message): Extract<Wanted, { readonly message
 export const deliverAll = (message: MessageFilter): Wanted => ({ kind: 'deliver', message, all: true });
 export const dropAll = (message: MessageFilter): Wanted => ({ kind: 'drop', message, all: true });
 export const timer = (node: string, name: string): Wanted => ({ kind: 'timer', node, timer: name });
-export const happens = (node: string, event: EventObject): Wanted => ({ kind: 'event', node, event });
+export const happens = <Event extends EventObject>(node: string, event: Event): ExternalEvent => ({ kind: 'event', node, event });
 
 export interface Beat {
   readonly title: string;
   readonly moves: readonly Wanted[];
 }
+
+export const beat = (title: string, ...moves: readonly (Wanted | readonly Wanted[])[]): Beat => ({ title, moves: moves.flat() });
 
 export interface Scenario<Ghost = unknown> {
   readonly name: string;
@@ -125,7 +127,7 @@ function matches({ message }: Envelope, filter: MessageFilter): boolean {
 }
 
 /** Describes an external event, which is either a message that no node sent or a local event of the node. */
-export function happeningOf({ label }: Pick<Lab, 'label'>, { node, event }: Extract<Move, { kind: 'event' }>): string {
+export function happeningOf({ label }: Pick<Lab, 'label'>, { node, event }: ExternalEvent): string {
   return 'from' in event && 'to' in event ? label(event as Message) : `${node}: ${Object.values(event).map(String).join(' ')}`;
 }
 

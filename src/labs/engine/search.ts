@@ -9,7 +9,7 @@
  */
 import type { AnyMachineSnapshot, EventObject } from 'xstate';
 import type { Lab } from './lab.ts';
-import { begin, everyNode, react, runningTimers, type Message, type Move, type World } from './world.ts';
+import { begin, everyNode, react, runningTimers, type ExternalEvent, type Message, type Move, type World } from './world.ts';
 
 /** A protocol with bounds that make its state space small enough to explore completely. */
 export interface Instance<Ghost = unknown> {
@@ -29,10 +29,7 @@ export interface Instance<Ghost = unknown> {
 }
 
 /** A move in the search. Unlike `Move`, it identifies a message by content instead of by envelope id. */
-export type Step =
-  | { readonly kind: 'deliver'; readonly message: Message }
-  | Extract<Move, { kind: 'timer' }>
-  | Extract<Move, { kind: 'event' }>;
+export type Step = { readonly kind: 'deliver'; readonly message: Message } | Extract<Move, { kind: 'timer' }> | ExternalEvent;
 
 export interface Counterexample {
   readonly property: string;

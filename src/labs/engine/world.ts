@@ -22,8 +22,10 @@ export type Move =
   | { readonly kind: 'duplicate'; readonly envelope: number }
   /** A delay of the node's statechart elapses. */
   | { readonly kind: 'timer'; readonly node: string; readonly timer: string }
-  /** An external event, such as a client's command, a crash or a restart. Time passes through an event to `everyNode`. */
-  | { readonly kind: 'event'; readonly node: string; readonly event: EventObject };
+  | ExternalEvent;
+
+/** An external event, such as a client's command, a crash or a restart. Time passes through an event to `everyNode`. */
+export type ExternalEvent = { readonly kind: 'event'; readonly node: string; readonly event: EventObject };
 
 /** Addresses an event to all nodes. */
 export const everyNode = 'all';

@@ -1,13 +1,21 @@
 /** A Multi-Paxos acceptor. It keeps one promise for all slots and the last accepted proposal of each slot, all on stable storage. */
 import { assign, setup } from 'xstate';
+import { messageOf, outputsOf, speech } from '../engine/node.ts';
 import { mayAccept, mayPromise } from '../paxos/rules.ts';
-import { messageOf, speech, type MultiEvent, type Slots } from './messages.ts';
+import type { MultiEvent, Slots } from './messages.ts';
 
 export interface MultiAcceptorContext {
   readonly id: string;
   readonly promised: number;
   readonly accepted: Slots;
 }
+
+const { send, say } = outputsOf<MultiAcceptorContext, MultiEvent>();
+
+const refuse = send(({ id, promised }, event) => {
+  const { from, number } = messageOf(event, 'prepare', 'accept');
+  return [{ type: 'nack', from: id, to: from, number, promised }];
+});
 
 export const multiAcceptorMachine = setup({
   types: { context: {} as MultiAcceptorContext, events: {} as MultiEvent, input: {} as { readonly id: string } },
@@ -35,75 +43,47 @@ export const multiAcceptorMachine = setup({
             guard: 'mayPromise',
             actions: [
               'promise',
-              {
-                type: 'send',
-                params: ({ context: { id, accepted }, event }) => {
-                  const { from, number } = messageOf(event, 'prepare');
-                  return { messages: [{ type: 'promise', from: id, to: from, number, accepted }] };
-                },
-              },
-              {
-                type: 'say',
-                params: ({ context: { id, accepted }, event }) => {
-                  const { from, number } = messageOf(event, 'prepare');
-                  const slots = Object.keys(accepted).join(', ');
-                  return {
-                    sentence: `${id} promises ${from} all slots under ${number}; it has accepted in ${slots === '' ? 'none' : slots}.`,
-                  };
-                },
-              },
+              send(({ id, accepted }, event) => {
+                const { from, number } = messageOf(event, 'prepare');
+                return [{ type: 'promise', from: id, to: from, number, accepted }];
+              }),
+              say(({ id, accepted }, event) => {
+                const { from, number } = messageOf(event, 'prepare');
+                const slots = Object.keys(accepted).join(', ');
+                return `${id} promises ${from} all slots under ${number}; it has accepted in ${slots === '' ? 'none' : slots}.`;
+              }),
             ],
           },
-          {
-            actions: {
-              type: 'send',
-              params: ({ context: { id, promised }, event }) => {
-                const { from, number } = messageOf(event, 'prepare');
-                return { messages: [{ type: 'nack', from: id, to: from, number, promised }] };
-              },
-            },
-          },
+          { actions: refuse },
         ],
         accept: [
           {
             guard: 'mayAccept',
             actions: [
               'accept',
-              {
-                type: 'send',
-                params: ({ context: { id }, event }) => {
-                  const { from, number, slot, value } = messageOf(event, 'accept');
-                  return { messages: [{ type: 'accepted', from: id, to: from, number, slot, value }] };
-                },
-              },
+              send(({ id }, event) => {
+                const { from, number, slot, value } = messageOf(event, 'accept');
+                return [{ type: 'accepted', from: id, to: from, number, slot, value }];
+              }),
             ],
           },
           {
             actions: [
-              {
-                type: 'send',
-                params: ({ context: { id, promised }, event }) => {
-                  const { from, number } = messageOf(event, 'accept');
-                  return { messages: [{ type: 'nack', from: id, to: from, number, promised }] };
-                },
-              },
-              {
-                type: 'say',
-                params: ({ context: { id, promised }, event }) => {
-                  const { from, number, slot } = messageOf(event, 'accept');
-                  return { sentence: `${id} refuses slot ${slot} of ${from} under ${number}: it has promised ${promised}.` };
-                },
-              },
+              refuse,
+              say(({ id, promised }, event) => {
+                const { from, number, slot } = messageOf(event, 'accept');
+                return `${id} refuses slot ${slot} of ${from} under ${number}: it has promised ${promised}.`;
+              }),
             ],
           },
         ],
-        crash: { target: 'down', actions: { type: 'say', params: ({ context }) => ({ sentence: `${context.id} crashes.` }) } },
+        crash: { target: 'down', actions: say(({ id }) => `${id} crashes.`) },
       },
     },
     down: {
       tags: 'down',
       description: 'Messages to it are lost.',
-      on: { restart: { target: 'up', actions: { type: 'say', params: ({ context }) => ({ sentence: `${context.id} restarts.` }) } } },
+      on: { restart: { target: 'up', actions: say(({ id }) => `${id} restarts.`) } },
     },
   },
 });

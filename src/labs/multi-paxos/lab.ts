@@ -1,7 +1,8 @@
 /** The Multi-Paxos lab: two proposers and three acceptors agree on one value per slot. */
 import type { AnyMachineSnapshot } from 'xstate';
 import type { Lab } from '../engine/lab.ts';
-import type { Move, World } from '../engine/world.ts';
+import { happens } from '../engine/scenario.ts';
+import type { ExternalEvent, World } from '../engine/world.ts';
 import { majorityOf } from '../paxos/rules.ts';
 import { multiAcceptorMachine, type MultiAcceptorContext } from './acceptor.machine.ts';
 import { leaderMachine, type LeaderContext } from './leader.machine.ts';
@@ -58,14 +59,12 @@ function remember(ghost: MultiGhost, _before: World, after: World): MultiGhost {
   return accepted === ghost.accepted ? ghost : { accepted, chosen };
 }
 
-function outsideOf(snapshot: AnyMachineSnapshot): readonly Extract<Move, { kind: 'event' }>[] {
+function outsideOf(snapshot: AnyMachineSnapshot): readonly ExternalEvent[] {
   const { id } = snapshot.context as { readonly id: string };
-  const externalEvent = (type: string) => ({ kind: 'event' as const, node: id, event: { type } });
-  if (snapshot.hasTag('down')) return [externalEvent('restart')];
-  if (snapshot.machine.id !== leaderMachine.id) return [externalEvent('crash')];
-  if (snapshot.hasTag('leader'))
-    return [{ kind: 'event', node: id, event: { type: 'command', value: 'x' } as { type: 'command' } }, externalEvent('crash')];
-  return [externalEvent('stand'), externalEvent('crash')];
+  if (snapshot.hasTag('down')) return [happens(id, { type: 'restart' })];
+  const crash = happens(id, { type: 'crash' });
+  if (snapshot.machine.id !== leaderMachine.id) return [crash];
+  return [happens(id, snapshot.hasTag('leader') ? { type: 'command', value: 'x' } : { type: 'stand' }), crash];
 }
 
 const slotsText = (slots: readonly (readonly [string, string])[]): string =>

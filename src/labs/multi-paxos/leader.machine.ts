@@ -3,8 +3,9 @@
  * (Lamport 2001, section 3). It re-proposes the values that the promises report, and fills gaps with no-ops.
  */
 import { and, assign, setup } from 'xstate';
+import { messageOf, outputsOf, speech, withNode } from '../engine/node.ts';
 import { majorityOf, nextNumber, valueToPropose } from '../paxos/rules.ts';
-import { messageOf, speech, type MultiEvent, type MultiMessage, type Slots } from './messages.ts';
+import type { MultiEvent, MultiMessage, Slots } from './messages.ts';
 
 export interface LeaderInput {
   readonly id: string;
@@ -25,6 +26,7 @@ export interface LeaderContext extends LeaderInput {
 }
 
 const noOp = 'no-op';
+const { send, say } = outputsOf<LeaderContext, MultiEvent>();
 
 function promisesWith({ promises }: LeaderContext, event: MultiEvent): LeaderContext['promises'] {
   const { from, accepted } = messageOf(event, 'promise');
@@ -33,8 +35,7 @@ function promisesWith({ promises }: LeaderContext, event: MultiEvent): LeaderCon
 
 function acceptedWith({ acceptedBy }: LeaderContext, event: MultiEvent): readonly string[] {
   const { from, slot } = messageOf(event, 'accepted');
-  const known = acceptedBy[slot] ?? [];
-  return known.includes(from) ? known : [...known, from].toSorted();
+  return withNode(acceptedBy[slot] ?? [], from);
 }
 
 /** A value for every slot up to the last one that a promise reports: the highest-numbered accepted value, or a no-op. */
@@ -72,7 +73,7 @@ export const leaderMachine = setup({
     countPromise: assign(({ context, event }) => ({ promises: promisesWith(context, event) })),
     takeOver: assign(({ context: { promises } }) => ({ proposed: valuesToPropose(promises) })),
     propose: assign(({ context, event }) => ({
-      proposed: { ...context.proposed, [nextSlot(context)]: event.type === 'command' ? event.value : noOp },
+      proposed: { ...context.proposed, [nextSlot(context)]: messageOf(event, 'command').value },
     })),
     countAcceptance: assign(({ context, event }) => ({
       acceptedBy: { ...context.acceptedBy, [messageOf(event, 'accepted').slot]: acceptedWith(context, event) },
@@ -94,19 +95,14 @@ export const leaderMachine = setup({
   id: 'leader',
   context: ({ input }) => ({ ...input, number: 0, highest: 0, promises: {}, proposed: {}, acceptedBy: {}, chosen: {} }),
   initial: 'standingBy',
-  on: { crash: { target: '.down', actions: { type: 'say', params: ({ context }) => ({ sentence: `${context.id} crashes.` }) } } },
+  on: { crash: { target: '.down', actions: say(({ id }) => `${id} crashes.`) } },
   states: {
     standingBy: { on: { stand: 'preparing' } },
     preparing: {
       entry: [
         'beginRound',
-        {
-          type: 'send',
-          params: ({ context: { id, acceptors, number } }) => ({
-            messages: acceptors.map((to) => ({ type: 'prepare' as const, from: id, to, number })),
-          }),
-        },
-        { type: 'say', params: ({ context: { id, number } }) => ({ sentence: `${id} asks for all slots under ${number}.` }) },
+        send(({ id, acceptors, number }) => acceptors.map((to) => ({ type: 'prepare', from: id, to, number }))),
+        say(({ id, number }) => `${id} asks for all slots under ${number}.`),
       ],
       on: {
         promise: [
@@ -119,26 +115,18 @@ export const leaderMachine = setup({
     leading: {
       tags: 'leader',
       entry: [
-        { type: 'send', params: ({ context }) => ({ messages: accepts(context, Object.keys(context.proposed).map(Number)) }) },
-        {
-          type: 'say',
-          params: ({ context: { id, number, proposed } }) => {
-            const again = Object.entries(proposed).map(([slot, value]) => `${slot}: "${value}"`);
-            return { sentence: `${id} leads under ${number}${again.length === 0 ? '' : ` and proposes again ${again.join(', ')}`}.` };
-          },
-        },
+        send((context) => accepts(context, Object.keys(context.proposed).map(Number))),
+        say(({ id, number, proposed }) => {
+          const again = Object.entries(proposed).map(([slot, value]) => `${slot}: "${value}"`);
+          return `${id} leads under ${number}${again.length === 0 ? '' : ` and proposes again ${again.join(', ')}`}.`;
+        }),
       ],
       on: {
         command: {
           actions: [
             'propose',
-            { type: 'send', params: ({ context }) => ({ messages: accepts(context, [nextSlot(context) - 1]) }) },
-            {
-              type: 'say',
-              params: ({ context, event }) => ({
-                sentence: `${context.id} proposes "${event.type === 'command' ? event.value : ''}" for slot ${nextSlot(context) - 1}.`,
-              }),
-            },
+            send((context) => accepts(context, [nextSlot(context) - 1])),
+            say((context, event) => `${context.id} proposes "${messageOf(event, 'command').value}" for slot ${nextSlot(context) - 1}.`),
           ],
         },
         accepted: [
@@ -147,13 +135,10 @@ export const leaderMachine = setup({
             actions: [
               'countAcceptance',
               'noteChosen',
-              {
-                type: 'say',
-                params: ({ event }) => {
-                  const { slot, value } = messageOf(event, 'accepted');
-                  return { sentence: `"${value}" is chosen for slot ${slot}.` };
-                },
-              },
+              say((_, event) => {
+                const { slot, value } = messageOf(event, 'accepted');
+                return `"${value}" is chosen for slot ${slot}.`;
+              }),
             ],
           },
           { guard: 'isOfThisRound', actions: 'countAcceptance' },
@@ -163,12 +148,7 @@ export const leaderMachine = setup({
           target: 'standingBy',
           actions: [
             'noteOutbid',
-            {
-              type: 'say',
-              params: ({ context, event }) => ({
-                sentence: `${context.id} steps down: ${messageOf(event, 'nack').promised} was promised to another proposer.`,
-              }),
-            },
+            say(({ id }, event) => `${id} steps down: ${messageOf(event, 'nack').promised} was promised to another proposer.`),
           ],
         },
       },

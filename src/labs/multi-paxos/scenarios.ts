@@ -1,10 +1,9 @@
 /** The scenario of Multi-Paxos with a stable leader. It is listed with those of single-decree Paxos. */
-import { deliver, deliverAll, dropAll, happens, type Beat, type Scenario, type Wanted } from '../engine/scenario.ts';
+import { beat, deliver, deliverAll, dropAll, happens, type Scenario, type Wanted } from '../engine/scenario.ts';
 import { multiPaxosLab, type MultiGhost } from './lab.ts';
 
-const command = (k: number, value: string): Wanted => happens(`proposer ${k}`, { type: 'command', value } as { type: 'command' });
+const command = (k: number, value: string): Wanted => happens(`proposer ${k}`, { type: 'command', value });
 const answered = (k: number): readonly Wanted[] => [deliverAll({ from: `proposer ${k}` }), deliverAll({ to: `proposer ${k}` })];
-const beat = (title: string, ...moves: readonly (Wanted | readonly Wanted[])[]): Beat => ({ title, moves: moves.flat() });
 
 export const multiPaxos: Scenario<MultiGhost> = {
   name: 'multi-paxos',

@@ -1,6 +1,7 @@
 /** A Paxos acceptor. It responds to prepare and accept requests, and with stable storage keeps its promise across crashes. */
 import { assign, setup } from 'xstate';
-import { messageOf, sayOf, sendOf, speech, type PaxosEvent } from './messages.ts';
+import { messageOf, outputsOf, speech } from '../engine/node.ts';
+import type { PaxosEvent } from './messages.ts';
 import * as paper from './rules.ts';
 import { emptyBallot, type Ballot } from './rules.ts';
 
@@ -30,8 +31,7 @@ export interface AcceptorContext {
   readonly ballot: Ballot;
 }
 
-const send = sendOf<AcceptorContext>();
-const say = sayOf<AcceptorContext>();
+const { send, say } = outputsOf<AcceptorContext, PaxosEvent>();
 
 export function acceptor(rules: AcceptorRules = paperAcceptor) {
   return setup({

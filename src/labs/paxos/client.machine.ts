@@ -1,6 +1,7 @@
 /** A Paxos client. It asks its proposer for a value, and a learner notifies it of the chosen one. */
 import { assign, setup } from 'xstate';
-import { messageOf, sayOf, sendOf, speech, type PaxosEvent } from './messages.ts';
+import { messageOf, outputsOf, speech } from '../engine/node.ts';
+import type { PaxosEvent } from './messages.ts';
 
 export interface ClientContext {
   readonly id: string;
@@ -9,8 +10,7 @@ export interface ClientContext {
   readonly told: string | null;
 }
 
-const send = sendOf<ClientContext>();
-const say = sayOf<ClientContext>();
+const { send, say } = outputsOf<ClientContext, PaxosEvent>();
 
 export const clientMachine = setup({
   types: { context: {} as ClientContext, events: {} as PaxosEvent, input: {} as Omit<ClientContext, 'told'> },

@@ -1,7 +1,8 @@
 /** The single-decree Paxos lab: clients, proposers, acceptors and learners, and how their state is displayed. */
-import type { AnyMachineSnapshot, AnyStateMachine, EventObject } from 'xstate';
+import type { AnyMachineSnapshot, AnyStateMachine } from 'xstate';
 import type { Lab } from '../engine/lab.ts';
-import type { LabNode, Move, World } from '../engine/world.ts';
+import { happens } from '../engine/scenario.ts';
+import type { ExternalEvent, LabNode, World } from '../engine/world.ts';
 import { acceptor, type AcceptorContext, type AcceptorRules } from './acceptor.machine.ts';
 import { clientMachine, type ClientContext } from './client.machine.ts';
 import { learnerMachine, type LearnerContext } from './learner.machine.ts';
@@ -52,15 +53,14 @@ export function paxosLab(options: PaxosOptions = {}): Lab<PaxosGhost> {
   };
 }
 
-function outsideOf(snapshot: AnyMachineSnapshot, hasClients: boolean): readonly Extract<Move, { kind: 'event' }>[] {
+function outsideOf(snapshot: AnyMachineSnapshot, hasClients: boolean): readonly ExternalEvent[] {
   const { id } = snapshot.context as { id: string };
-  const externalEvent = (type: string) => [{ kind: 'event' as const, node: id, event: { type } }];
   if (snapshot.machine.id === 'proposer' && !hasClients && snapshot.hasTag('idle'))
-    return [{ kind: 'event', node: id, event: { type: 'request', from: 'outside', to: id, value: `${id} wins` } as EventObject }];
+    return [happens(id, { type: 'request', from: 'outside', to: id, value: `${id} wins` })];
   // A lab without clients is for the search. There only acceptors crash, because any other crash is equivalent to message loss.
   if (snapshot.machine.id !== 'acceptor' && !hasClients) return [];
-  const asks = snapshot.machine.id === 'client' && snapshot.hasTag('idle') ? externalEvent('ask') : [];
-  return [...asks, ...externalEvent(snapshot.hasTag('down') ? 'restart' : 'crash')];
+  const asks = snapshot.machine.id === 'client' && snapshot.hasTag('idle') ? [happens(id, { type: 'ask' })] : [];
+  return [...asks, happens(id, { type: snapshot.hasTag('down') ? 'restart' : 'crash' })];
 }
 
 function table(world: World): readonly Readonly<Record<string, string>>[] {

@@ -1,6 +1,7 @@
 /** A Paxos learner. It learns a value once a majority of the acceptors has accepted the same proposal, and notifies the clients. */
 import { and, assign, setup } from 'xstate';
-import { messageOf, sayOf, sendOf, speech, type PaxosEvent } from './messages.ts';
+import { messageOf, outputsOf, speech, withNode } from '../engine/node.ts';
+import type { PaxosEvent } from './messages.ts';
 import { majorityOf } from './rules.ts';
 
 export interface LearnerContext {
@@ -13,13 +14,11 @@ export interface LearnerContext {
   readonly learned: readonly string[];
 }
 
-const send = sendOf<LearnerContext>();
-const say = sayOf<LearnerContext>();
+const { send, say } = outputsOf<LearnerContext, PaxosEvent>();
 
 function heardWith({ heard }: LearnerContext, event: PaxosEvent): LearnerContext['heard'] {
   const { from, number } = messageOf(event, 'accepted');
-  const known = heard[number] ?? [];
-  return known.includes(from) ? heard : { ...heard, [number]: [...known, from].toSorted() };
+  return { ...heard, [number]: withNode(heard[number] ?? [], from) };
 }
 
 export const learnerMachine = setup({

@@ -3,7 +3,8 @@
  * an accepted one. If a majority becomes impossible, it backs off and retries with a higher number.
  */
 import { and, assign, setup } from 'xstate';
-import { messageOf, sayOf, sendOf, speech, type PaxosEvent } from './messages.ts';
+import { messageOf, outputsOf, speech, withNode } from '../engine/node.ts';
+import type { PaxosEvent } from './messages.ts';
 import { majorityOf, nextNumber, valueToPropose, type Proposal } from './rules.ts';
 
 export interface ProposerInput {
@@ -33,10 +34,7 @@ export interface ProposerRules {
 }
 export const paperProposer: ProposerRules = { valueToPropose, majorityOf };
 
-const send = sendOf<ProposerContext>();
-const say = sayOf<ProposerContext>();
-
-const withOne = (ids: readonly string[], id: string): readonly string[] => (ids.includes(id) ? ids : [...ids, id].toSorted());
+const { send, say } = outputsOf<ProposerContext, PaxosEvent>();
 
 export function proposer(rules: ProposerRules = paperProposer) {
   const promisesWith = ({ promises }: ProposerContext, event: PaxosEvent): ProposerContext['promises'] => {
@@ -61,11 +59,11 @@ export function proposer(rules: ProposerRules = paperProposer) {
         refusals: [],
       })),
       countAcceptance: assign(({ context, event }) => ({
-        acceptances: withOne(context.acceptances, messageOf(event, 'accepted').from),
+        acceptances: withNode(context.acceptances, messageOf(event, 'accepted').from),
       })),
       countRefusal: assign(({ context, event }) => {
         const { from, promised } = messageOf(event, 'nack');
-        return { refusals: withOne(context.refusals, from), highest: Math.max(context.highest, promised) };
+        return { refusals: withNode(context.refusals, from), highest: Math.max(context.highest, promised) };
       }),
     },
     guards: {
@@ -76,11 +74,11 @@ export function proposer(rules: ProposerRules = paperProposer) {
       completesPromises: ({ context, event }) =>
         Object.keys(promisesWith(context, event)).length >= rules.majorityOf(context.acceptors.length),
       completesAcceptances: ({ context, event }) =>
-        withOne(context.acceptances, messageOf(event, 'accepted').from).length >= rules.majorityOf(context.acceptors.length),
+        withNode(context.acceptances, messageOf(event, 'accepted').from).length >= rules.majorityOf(context.acceptors.length),
       // The acceptors that have not refused no longer form a majority.
       isHopeless: ({ context, event }) => {
         const { acceptors, refusals } = context;
-        return acceptors.length - withOne(refusals, messageOf(event, 'nack').from).length < majorityOf(acceptors.length);
+        return acceptors.length - withNode(refusals, messageOf(event, 'nack').from).length < majorityOf(acceptors.length);
       },
     },
   }).createMachine({

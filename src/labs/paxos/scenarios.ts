@@ -1,5 +1,5 @@
 /** The named Paxos scenarios. Tests assert what each one shows. */
-import { deliver, deliverAll, happens, timer, type Beat, type Scenario, type Wanted } from '../engine/scenario.ts';
+import { beat, deliver, deliverAll, happens, timer, type Scenario, type Wanted } from '../engine/scenario.ts';
 import { withoutStableStorage, type AcceptorRules } from './acceptor.machine.ts';
 import { paxosLab } from './lab.ts';
 import type { PaxosGhost } from './properties.ts';
@@ -17,7 +17,6 @@ const answers = (proposer: number, ...acceptors: number[]): readonly Wanted[] =>
   acceptors.map((acceptor) => deliverAll({ from: A(acceptor), to: P(proposer) }));
 const learning: readonly Wanted[] = [1, 2].map((k) => deliverAll({ to: `learner ${k}` }));
 const notifyClients: readonly Wanted[] = [1, 2].map((k) => deliverAll({ type: 'learned', to: `client ${k}` }));
-const beat = (title: string, ...moves: readonly (Wanted | readonly Wanted[])[]): Beat => ({ title, moves: moves.flat() });
 
 const bribes: Scenario<PaxosGhost> = {
   name: 'bribes',

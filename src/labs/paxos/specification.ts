@@ -5,10 +5,11 @@
  */
 import { setup, type EventObject } from 'xstate';
 import type { Lab } from '../engine/lab.ts';
+import { speech } from '../engine/node.ts';
 import type { Instance } from '../engine/search.ts';
 import type { Message, World } from '../engine/world.ts';
 import { acceptor } from './acceptor.machine.ts';
-import { speech, type PaxosMessage } from './messages.ts';
+import type { PaxosMessage } from './messages.ts';
 import { majorityOf, valueToPropose, type Proposal } from './rules.ts';
 
 const acceptors = ['acceptor 1', 'acceptor 2', 'acceptor 3'] as const;

@@ -1,6 +1,7 @@
 /** The Raft lab: its nodes, their invariants, and how their state is displayed. */
 import type { Lab } from '../engine/lab.ts';
-import type { Move, World } from '../engine/world.ts';
+import { happens } from '../engine/scenario.ts';
+import type { World } from '../engine/world.ts';
 import { raftNode, type RaftContext, type RaftEvent, type RaftInput, type RaftMessage, type Rules } from './node.machine.ts';
 import { nodesOf, noHistory, raftProperties, remember, type RaftGhost } from './properties.ts';
 
@@ -26,14 +27,10 @@ export function raftLab({ ids = ['A', 'B', 'C'], rules, preVote = false, disks =
     label: (message) => labelOf(message as RaftMessage),
     outside: (world) =>
       nodesOf(world).flatMap(({ id, isDown, isLeader, stable }) => [
-        event(id, isDown ? { type: 'restart' } : { type: 'crash' }),
-        ...(isLeader ? [event(id, { type: 'command', value: `x${stable.log.length + 1}` })] : []),
+        happens<RaftEvent>(id, isDown ? { type: 'restart' } : { type: 'crash' }),
+        ...(isLeader ? [happens<RaftEvent>(id, { type: 'command', value: `x${stable.log.length + 1}` })] : []),
       ]),
   };
-}
-
-function event(node: string, what: RaftEvent): Extract<Move, { kind: 'event' }> {
-  return { kind: 'event', node, event: what };
 }
 
 function stateOf(world: World, id: string): string {

@@ -4,6 +4,7 @@
  * are infinite delays, which only the lab fires.
  */
 import { and, assign, setup } from 'xstate';
+import { messageOf, outputsOf, speech, withNode, type MessagesOf } from '../engine/node.ts';
 import * as paper from './rules.ts';
 import { afterRestart, atTheBeginning, majorityOf, termAt, type Entry, type Stable, type Volatile } from './rules.ts';
 
@@ -32,11 +33,6 @@ export interface RaftContext {
   readonly volatile: Volatile;
 }
 
-interface Addressed {
-  readonly from: string;
-  readonly to: string;
-  readonly term: number;
-}
 interface LastEntry {
   readonly lastIndex: number;
   readonly lastTerm: number;
@@ -55,7 +51,7 @@ interface Bodies {
   /** `matched` is the last index at which the log now matches the leader's, or `null` if the request was refused. */
   readonly appended: { readonly matched: number | null };
 }
-export type RaftMessage = { [Type in keyof Bodies]: Addressed & Bodies[Type] & { readonly type: Type } }[keyof Bodies];
+export type RaftMessage = MessagesOf<Bodies> & { readonly term: number };
 
 export type RaftEvent =
   | RaftMessage
@@ -63,15 +59,9 @@ export type RaftEvent =
   | { readonly type: 'crash' }
   | { readonly type: 'restart' };
 
-type Of<Type extends RaftEvent['type']> = Extract<RaftEvent, { type: Type }>;
-
 const isMessage = (event: RaftEvent): event is RaftMessage => 'term' in event;
 
-/** Narrows an event to the given message types. Any other type is a bug in the statechart, so it throws instead of assuming term 0. */
-function messageOf<Type extends RaftMessage['type']>(event: RaftEvent, ...types: readonly Type[]): Of<Type> {
-  if (!types.some((type) => type === event.type)) throw new Error(`${event.type} is none of ${types.join(', ')}`);
-  return event as Of<Type>;
-}
+const { send, say } = outputsOf<RaftContext, RaftEvent>();
 
 const lastOf = ({ log }: Stable): LastEntry => ({ lastIndex: log.length, lastTerm: termAt(log, log.length) });
 
@@ -83,9 +73,7 @@ export function raftNode(rules: Rules = paperRules) {
     types: { context: {} as RaftContext, events: {} as RaftEvent, input: {} as RaftInput },
     delays: { electionTimeout: Number.POSITIVE_INFINITY, heartbeat: Number.POSITIVE_INFINITY },
     actions: {
-      // These are no-ops: the lab engine reads their parameters from each transition.
-      send: (_args, _params: { readonly messages: readonly RaftMessage[] }) => undefined,
-      say: (_args, _params: { readonly sentence: string }) => undefined,
+      ...speech,
       /** Section 5.1: any message with a later term raises this node's term, which also clears its vote. */
       adoptTerm: assign(({ context, event }) => {
         const { stable } = context;
@@ -107,7 +95,7 @@ export function raftNode(rules: Rules = paperRules) {
         volatile: { ...volatile, leader: null, votes: [id] },
       })),
       countVote: assign(({ context, event }) => ({
-        volatile: { ...context.volatile, votes: votesWith(context, messageOf(event, 'vote', 'preVote').from) },
+        volatile: { ...context.volatile, votes: withNode(context.volatile.votes, messageOf(event, 'vote', 'preVote').from) },
       })),
       takeOffice: assign(({ context: { id, peers, stable, volatile } }) => ({
         volatile: {
@@ -121,7 +109,7 @@ export function raftNode(rules: Rules = paperRules) {
       appendCommand: assign(({ context, event }) => ({
         stable: {
           ...context.stable,
-          log: [...context.stable.log, { term: context.stable.term, value: (event as Of<'command'>).value }],
+          log: [...context.stable.log, { term: context.stable.term, value: messageOf(event, 'command').value }],
         },
       })),
       takeEntries: assign(({ context, event }) => {
@@ -161,7 +149,7 @@ export function raftNode(rules: Rules = paperRules) {
         return granted && term === context.stable.term + (type === 'preVote' ? 1 : 0);
       },
       completesMajority: ({ context, event }) =>
-        votesWith(context, messageOf(event, 'vote', 'preVote').from).length >= majorityOf(context.peers.length + 1),
+        withNode(context.volatile.votes, messageOf(event, 'vote', 'preVote').from).length >= majorityOf(context.peers.length + 1),
       hasPrevious: ({ context, event }) => {
         const { previousIndex, previousTerm } = messageOf(event, 'appendEntries');
         return rules.hasEntry(context.stable.log, previousIndex, previousTerm);
@@ -173,48 +161,24 @@ export function raftNode(rules: Rules = paperRules) {
   });
 
   const ask = (type: 'requestVote' | 'requestPreVote') =>
-    ({
-      type: 'send',
-      params: ({ context: { id, peers, stable } }: { context: RaftContext }) => ({
-        messages: peers.map((to): RaftMessage => {
-          const term = type === 'requestVote' ? stable.term : stable.term + 1;
-          return { type, from: id, to, term, ...lastOf(stable) };
-        }),
-      }),
-    }) as const;
+    send(({ id, peers, stable }) => {
+      const term = type === 'requestVote' ? stable.term : stable.term + 1;
+      return peers.map((to) => ({ type, from: id, to, term, ...lastOf(stable) }));
+    });
   const answer = (type: 'vote' | 'preVote', granted: boolean) =>
-    ({
-      type: 'send',
-      params: ({ context, event }: { context: RaftContext; event: RaftEvent }) => {
-        const request = messageOf(event, 'requestVote', 'requestPreVote');
-        const term = type === 'preVote' && granted ? request.term : context.stable.term;
-        return { messages: [{ type, from: context.id, to: request.from, term, granted }] };
-      },
-    }) as const;
+    send(({ id, stable }, event) => {
+      const request = messageOf(event, 'requestVote', 'requestPreVote');
+      const term = type === 'preVote' && granted ? request.term : stable.term;
+      return [{ type, from: id, to: request.from, term, granted }];
+    });
   const acknowledge = (isTaken: boolean) =>
-    ({
-      type: 'send',
-      params: ({ context, event }: { context: RaftContext; event: RaftEvent }) => {
-        const { from, previousIndex, entries } = messageOf(event, 'appendEntries');
-        const matched = isTaken ? previousIndex + entries.length : null;
-        return { messages: [{ type: 'appended' as const, from: context.id, to: from, term: context.stable.term, matched }] };
-      },
-    }) as const;
-  const replicate = {
-    type: 'send',
-    params: ({ context }: { context: RaftContext }) => ({ messages: context.peers.map((to) => entriesFor(context, to)) }),
-  } as const;
-  const replicateAgain = {
-    type: 'send',
-    params: ({ context, event }: { context: RaftContext; event: RaftEvent }) => ({
-      messages: [entriesFor(context, messageOf(event, 'appended').from)],
-    }),
-  } as const;
-  const say = (sentence: (context: RaftContext, event: RaftEvent) => string) =>
-    ({
-      type: 'say',
-      params: ({ context, event }: { context: RaftContext; event: RaftEvent }) => ({ sentence: sentence(context, event) }),
-    }) as const;
+    send(({ id, stable }, event) => {
+      const { from, previousIndex, entries } = messageOf(event, 'appendEntries');
+      const matched = isTaken ? previousIndex + entries.length : null;
+      return [{ type: 'appended', from: id, to: from, term: stable.term, matched }];
+    });
+  const replicate = send((context) => context.peers.map((to) => entriesFor(context, to)));
+  const replicateAgain = send((context, event) => [entriesFor(context, messageOf(event, 'appended').from)]);
   const refusesVote = say(({ id, stable: { term, votedFor } }, event) => {
     const { from, term: asked } = messageOf(event, 'requestVote');
     const isFree = votedFor === null || votedFor === from;
@@ -370,10 +334,6 @@ export function raftNode(rules: Rules = paperRules) {
       },
     },
   });
-}
-
-function votesWith({ volatile }: RaftContext, voter: string): readonly string[] {
-  return volatile.votes.includes(voter) ? volatile.votes : [...volatile.votes, voter].toSorted();
 }
 
 /** The next `appendEntries` for a follower. Without new entries it is a heartbeat. */

@@ -1,5 +1,5 @@
 /** The named Raft scenarios. Tests assert what each one shows. */
-import { deliver, deliverAll, dropAll, happens, timer, type Beat, type Scenario, type Wanted } from '../engine/scenario.ts';
+import { beat, deliver, deliverAll, dropAll, happens, timer, type Scenario, type Wanted } from '../engine/scenario.ts';
 import { raftLab } from './lab.ts';
 import type { RaftGhost } from './properties.ts';
 
@@ -7,7 +7,7 @@ const timeout = (node: string): Wanted => timer(node, 'electionTimeout');
 const heartbeat = (node: string): Wanted => timer(node, 'heartbeat');
 const crash = (node: string): Wanted => happens(node, { type: 'crash' });
 const restart = (node: string): Wanted => happens(node, { type: 'restart' });
-const command = (node: string, value: string): Wanted => happens(node, { type: 'command', value } as { type: 'command' });
+const command = (node: string, value: string): Wanted => happens(node, { type: 'command', value });
 const to = (node: string): Wanted => deliverAll({ to: node });
 const lost = (from: string, node: string): Wanted => dropAll({ from, to: node });
 /** Delivers the candidate's vote requests to these nodes, then their responses. */
@@ -18,7 +18,6 @@ const elected = (candidate: string, ...voters: string[]): readonly Wanted[] => [
 /** Delivers the leader's oldest in-flight `appendEntries` to each follower, then the response. */
 const replicated = (leader: string, ...followers: string[]): readonly Wanted[] =>
   followers.flatMap((follower) => [deliver('appendEntries', leader, follower), deliver('appended', follower, leader)]);
-const beat = (title: string, ...moves: readonly (Wanted | readonly Wanted[])[]): Beat => ({ title, moves: moves.flat() });
 
 const election: Scenario<RaftGhost> = {
   name: 'election',

@@ -4,7 +4,8 @@
  */
 import { enqueueActions, setup } from 'xstate';
 import type { LeaseProof } from '../../domain/jupyter/lease-proof.ts';
-import { speech, type MessageOf, type Outcome } from './messages.ts';
+import { speech } from '../engine/node.ts';
+import { enact, type MessageOf, type Outcome } from './messages.ts';
 import { servingSteps, stepMs } from './rules.ts';
 
 export const containersId = 'containers';
@@ -64,12 +65,7 @@ export const containersMachine = setup({
   types: { context: {} as ContainersContext, events: {} as ContainersEvent },
   actions: {
     ...speech,
-    take: enqueueActions(({ context, event, enqueue }) => {
-      const { context: changed, messages = [], sentences = [] } = outcomeOf(context, event);
-      enqueue.assign(changed);
-      if (messages.length > 0) enqueue({ type: 'send', params: { messages } });
-      for (const sentence of sentences) enqueue({ type: 'say', params: { sentence } });
-    }),
+    take: enqueueActions(({ context, event, enqueue }) => enact(enqueue, outcomeOf(context, event))),
   },
 }).createMachine({
   id: containersId,

@@ -8,9 +8,10 @@ import { closing, jupyterPort, opening } from '../../domain/jupyter/jupyter-rout
 import type { ReachableNode } from '../../domain/mesos/observations.ts';
 import { failoverMachine } from '../../machines/failover/failover.machine.ts';
 import type { FailoverContext as CoreContext } from '../../machines/failover/context.ts';
+import { speech } from '../engine/node.ts';
 import { runningTimers } from '../engine/world.ts';
 import { containersId } from './containers.machine.ts';
-import { speech, type RouteMessage, type MessageOf, type Outcome } from './messages.ts';
+import { enact, type RouteMessage, type MessageOf, type Outcome } from './messages.ts';
 import { servingSteps } from './rules.ts';
 
 const noop = (): undefined => undefined;
@@ -231,12 +232,7 @@ export const daemonMachine = setup({
   types: { context: {} as DaemonContext, events: {} as DaemonEvent, input: {} as Pick<DaemonContext, 'id' | 'store' | 'hasContainers'> },
   actions: {
     ...speech,
-    take: enqueueActions(({ context, event, enqueue }) => {
-      const { context: changed, messages = [], sentences = [] } = outcomeOf(context, event);
-      enqueue.assign(changed);
-      if (messages.length > 0) enqueue({ type: 'send', params: { messages } });
-      for (const sentence of sentences) enqueue({ type: 'say', params: { sentence } });
-    }),
+    take: enqueueActions(({ context, event, enqueue }) => enact(enqueue, outcomeOf(context, event))),
   },
 }).createMachine({
   id: 'daemon',

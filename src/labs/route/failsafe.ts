@@ -1,6 +1,7 @@
 /** The routing lab with containers that prove their serving lease, so that the gateway can enter failsafe mode. */
 import { isFailsafe } from '../../domain/jupyter/route-follower.ts';
 import type { Property } from '../engine/lab.ts';
+import { happens } from '../engine/scenario.ts';
 import type { World } from '../engine/world.ts';
 import { containersId, containersMachine, listenerAt, proofAt, type ContainersContext } from './containers.machine.ts';
 import type { DaemonContext } from './daemon.machine.ts';
@@ -30,7 +31,6 @@ const latestJupyter = (rules: Rules): Property<null> => ({
 
 export function failsafeLab(rules: Rules): RouteLab {
   const lab = routeLab({ daemons: 1, rules, hasContainers: true });
-  const externalEvent = <Event extends { type: string }>(node: string, event: Event) => ({ kind: 'event' as const, node, event });
   return {
     ...lab,
     nodes: [...lab.nodes, { id: containersId, machine: containersMachine, input: {} }],
@@ -40,11 +40,11 @@ export function failsafeLab(rules: Rules): RouteLab {
       const daemon = world.nodes['daemon']?.context as DaemonContext;
       return [
         ...lab.outside(world),
-        ...(holder !== null && holder in running ? [externalEvent(containersId, { type: 'lease.read', container: holder })] : []),
+        ...(holder !== null && holder in running ? [happens(containersId, { type: 'lease.read', container: holder })] : []),
         dead === null
-          ? externalEvent(containersId, { type: 'container.dies', container: 'a' })
-          : externalEvent('daemon', { type: 'container.gone', taskId: dead }),
-        ...(daemon.fencedSteps >= rules.fencingSteps ? [externalEvent('daemon', { type: 'fenced' })] : []),
+          ? happens(containersId, { type: 'container.dies', container: 'a' })
+          : happens('daemon', { type: 'container.gone', taskId: dead }),
+        ...(daemon.fencedSteps >= rules.fencingSteps ? [happens('daemon', { type: 'fenced' })] : []),
       ];
     },
   };

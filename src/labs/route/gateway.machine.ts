@@ -4,8 +4,9 @@
  */
 import { enqueueActions, setup } from 'xstate';
 import { trustMarginMs, wakeAtMs, type FollowerInput, type Following } from '../../domain/jupyter/route-follower.ts';
+import { speech } from '../engine/node.ts';
 import { containersId } from './containers.machine.ts';
-import { speech, type Channel, type RouteMessage, type MessageOf, type Outcome } from './messages.ts';
+import { enact, type Channel, type RouteMessage, type MessageOf, type Outcome } from './messages.ts';
 import { leaseTtlMs, newFollowing, servingSteps, shippedRules, stepMs, type Rules } from './rules.ts';
 
 export interface GatewayContext {
@@ -125,12 +126,7 @@ export function gatewayNode(rules: Rules = shippedRules) {
     },
     actions: {
       ...speech,
-      take: enqueueActions(({ context, event, enqueue }) => {
-        const { context: changed, messages = [], sentences = [] } = outcomeOf(rules, context, event);
-        enqueue.assign(changed);
-        if (messages.length > 0) enqueue({ type: 'send', params: { messages } });
-        for (const sentence of sentences) enqueue({ type: 'say', params: { sentence } });
-      }),
+      take: enqueueActions(({ context, event, enqueue }) => enact(enqueue, outcomeOf(rules, context, event))),
     },
   }).createMachine({
     id: 'gateway',

@@ -3,7 +3,8 @@ import type { AnyMachineSnapshot } from 'xstate';
 import { isFailsafe } from '../../domain/jupyter/route-follower.ts';
 import type { JupyterRoute } from '../../domain/jupyter/jupyter-route.ts';
 import type { Lab, Property } from '../engine/lab.ts';
-import { everyNode, type Move, type World } from '../engine/world.ts';
+import { happens } from '../engine/scenario.ts';
+import { everyNode, type ExternalEvent, type World } from '../engine/world.ts';
 import { containersId, type ContainersContext } from './containers.machine.ts';
 import { actsOn, daemonMachine, isWaiting, type Core, type DaemonContext, type DaemonEvent } from './daemon.machine.ts';
 import { gatewayNode, isAsking, isDue, type GatewayContext, type GatewayEvent } from './gateway.machine.ts';
@@ -167,11 +168,10 @@ export function routeLab({
   };
 }
 
-type Outside = Extract<Move, { kind: 'event' }>;
-const timePasses: Outside = { kind: 'event', node: everyNode, event: { type: 'time.passes' } };
-const externalEvent = (node: string, event: DaemonEvent | GatewayEvent | StoreEvent): Outside => ({ kind: 'event', node, event });
+const externalEvent = happens<DaemonEvent | GatewayEvent | StoreEvent>;
+const timePasses = externalEvent(everyNode, { type: 'time.passes' });
 
-function movesOfDaemon(daemon: AnyMachineSnapshot, rules: Rules): readonly Outside[] {
+function movesOfDaemon(daemon: AnyMachineSnapshot, rules: Rules): readonly ExternalEvent[] {
   const { id, core } = daemon.context as DaemonContext;
   if (daemon.hasTag('down')) return [externalEvent(id, { type: 'restart' })];
   if (core === null) return [];
@@ -190,13 +190,13 @@ function movesOfDaemon(daemon: AnyMachineSnapshot, rules: Rules): readonly Outsi
  * Returns the store's possible external events. A daemon's lease can expire in etcd only after that daemon has considered it expired, or
  * has crashed.
  */
-function storeMoves(world: World): readonly Outside[] {
+function storeMoves(world: World): readonly ExternalEvent[] {
   const { inCharge } = storeOf(world);
   const holder = inCharge === null ? undefined : world.nodes[inCharge];
   return holder === undefined || holder.hasTag('active') || holder.hasTag('waiting') ? [] : [externalEvent(store, { type: 'charge.ends' })];
 }
 
-function movesOfGateway(gateway: AnyMachineSnapshot): readonly Outside[] {
+function movesOfGateway(gateway: AnyMachineSnapshot): readonly ExternalEvent[] {
   const { id, following } = gateway.context as GatewayContext;
   if (gateway.hasTag('down')) return [externalEvent(id, { type: 'restart' })];
   return [

@@ -2,6 +2,7 @@
 import type { FollowerCommand, FollowerInput } from '../../domain/jupyter/route-follower.ts';
 import type { JupyterRoute } from '../../domain/jupyter/jupyter-route.ts';
 import type { LeaseProof } from '../../domain/jupyter/lease-proof.ts';
+import type { MessagesOf } from '../engine/node.ts';
 
 /** A gateway can have two requests pending: `ask` for its lease or the route, and `put` for its report. */
 export type Channel = 'ask' | 'put';
@@ -33,23 +34,24 @@ interface Bodies {
   readonly refused: { readonly given: number; readonly why: string };
 }
 
-interface Addressed {
-  readonly from: string;
-  readonly to: string;
-}
-
-export type RouteMessage = { [Type in keyof Bodies]: Addressed & Bodies[Type] & { readonly type: Type } }[keyof Bodies];
+export type RouteMessage = MessagesOf<Bodies>;
 export type MessageOf<Type extends RouteMessage['type']> = Extract<RouteMessage, { type: Type }>;
-
-/** A node's two outputs, which the lab engine interprets: `send` for messages to other nodes, and `say` for the log. */
-export const speech = {
-  send: (_args: unknown, _params: { readonly messages: readonly RouteMessage[] }) => undefined,
-  say: (_args: unknown, _params: { readonly sentence: string }) => undefined,
-};
 
 /** The result of one event: context changes, messages to send and lines to log. */
 export interface Outcome<Context> {
   readonly context: Partial<Context>;
   readonly messages?: readonly RouteMessage[];
   readonly sentences?: readonly string[];
+}
+
+interface Enqueue<Context> {
+  (action: { type: 'send'; params: { messages: readonly RouteMessage[] } } | { type: 'say'; params: { sentence: string } }): void;
+  assign(changed: Partial<Context>): void;
+}
+
+/** Turns an outcome into a statechart's actions. */
+export function enact<Context>(enqueue: Enqueue<Context>, { context, messages = [], sentences = [] }: Outcome<Context>): void {
+  enqueue.assign(context);
+  if (messages.length > 0) enqueue({ type: 'send', params: { messages } });
+  for (const sentence of sentences) enqueue({ type: 'say', params: { sentence } });
 }

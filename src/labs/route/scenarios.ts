@@ -1,11 +1,10 @@
 /** The named scenarios of the routing lab. Tests assert what each one shows. */
-import { deliver, deliverAll, dropAll, happens, type Beat, type Scenario, type Wanted } from '../engine/scenario.ts';
+import { beat, deliver, deliverAll, dropAll, happens, type Scenario, type Wanted } from '../engine/scenario.ts';
 import { everyNode } from '../engine/world.ts';
 import { routeLab, store } from './lab.ts';
 
-const beat = (title: string, ...moves: readonly (Wanted | readonly Wanted[])[]): Beat => ({ title, moves: moves.flat() });
 const leads = (container: string, ...daemons: readonly string[]): readonly Wanted[] =>
-  daemons.map((daemon) => happens(daemon, { type: 'leader.changed', leader: container } as { type: 'leader.changed' }));
+  daemons.map((daemon) => happens(daemon, { type: 'leader.changed', leader: container }));
 const timePasses = happens(everyNode, { type: 'time.passes' });
 const done = (daemon: string): Wanted => happens(daemon, { type: 'jupyter.done' });
 const becomesActive = (daemon: string): readonly Wanted[] => [deliver('takeCharge', daemon, store), deliver('charged', store, daemon)];

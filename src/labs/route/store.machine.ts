@@ -2,7 +2,8 @@
 import { enqueueActions, setup } from 'xstate';
 import type { FollowerInput } from '../../domain/jupyter/route-follower.ts';
 import { isSameRoute, type JupyterRoute, type GatewayReport } from '../../domain/jupyter/jupyter-route.ts';
-import { speech, type RouteMessage, type MessageOf, type Outcome } from './messages.ts';
+import { speech } from '../engine/node.ts';
+import { enact, type RouteMessage, type MessageOf, type Outcome } from './messages.ts';
 import { leaseSteps, leaseTtlMs, shippedRules, type Rules } from './rules.ts';
 
 interface LeasedReport {
@@ -162,11 +163,11 @@ export function storeNode(rules: Rules = shippedRules) {
       take: enqueueActions(({ context, event, enqueue }) => {
         const executed = outcomeOf(rules, context, event);
         const followed = confirmClosures(rules, { ...context, ...executed.context });
-        enqueue.assign({ ...executed.context, ...followed.context });
-        const messages = [...(executed.messages ?? []), ...(followed.messages ?? [])];
-        if (messages.length > 0) enqueue({ type: 'send', params: { messages } });
-        for (const sentence of [...(executed.sentences ?? []), ...(followed.sentences ?? [])])
-          enqueue({ type: 'say', params: { sentence } });
+        enact(enqueue, {
+          context: { ...executed.context, ...followed.context },
+          messages: [...(executed.messages ?? []), ...(followed.messages ?? [])],
+          sentences: [...(executed.sentences ?? []), ...(followed.sentences ?? [])],
+        });
       }),
     },
   }).createMachine({
