@@ -39,7 +39,6 @@ const flags = readFlags(
     'endpoint-status-dir': { help: 'folder of the endpoint status files that Felix writes', fallback: '' },
     attributes: { help: 'name:value;name:value', fallback: '' },
     resources: { help: 'such as cpus:4;mem:4096;disk:10000;ports:[31000-32000]', fallback: 'cpus:1;mem:1024' },
-    'cgroups-enable-cfs': { help: 'true: a task may never use more than its CPUs', fallback: 'false' },
   },
   'usage: agent.ts --master URL --ip ADDRESS --hostname NAME --work-dir DIR',
 );
@@ -63,7 +62,6 @@ const tasks = new Tasks({
   ip: flags.ip,
   docker: createDocker(flags['docker-host']),
   cni: createCni(flags['cni-config-dir'], flags['cni-plugins-dir']),
-  useCfs: flags['cgroups-enable-cfs'] === 'true',
   endpointStatusDir: flags['endpoint-status-dir'] === '' ? null : flags['endpoint-status-dir'],
   agentId: () => agentId,
   report: (frameworkId, status, latestState) => {

@@ -37,7 +37,7 @@ export function cniNetworkOf(info: Message): NetworkInfo | null {
  * @param labels set on the container so that a restarted agent can find its own containers
  * @throws if a Docker parameter is unknown, because silently ignoring one could be unsafe
  */
-export function containerConfig(info: Message, labels: Readonly<Record<string, string>>, useCfs: boolean): object {
+export function containerConfig(info: Message, labels: Readonly<Record<string, string>>): object {
   const container = info['container'] as { docker: DockerInfo; volumes?: readonly VolumeMessage[]; hostname?: string };
   const { docker, volumes = [] } = container;
   const command = (info['command'] ?? {}) as {
@@ -53,9 +53,8 @@ export function containerConfig(info: Message, labels: Readonly<Record<string, s
     NetworkMode: docker.network === 'HOST' ? 'host' : docker.network === 'BRIDGE' ? 'bridge' : 'none',
     Privileged: docker.privileged === true,
     Binds: volumes.map(({ host_path, container_path, mode }) => `${host_path ?? container_path}:${container_path}:${mode.toLowerCase()}`),
-    // As in Mesos's Docker containerizer, CPUs are a share and memory is a limit. An agent flag enables a hard CPU limit.
+    // As in Mesos's Docker containerizer, CPUs are a share and memory is a limit.
     CpuShares: Math.max(2, Math.round((cpus * 1024) / 1000)),
-    ...(useCfs && cpus > 0 ? { CpuPeriod: 100_000, CpuQuota: cpus * 100 } : {}),
     Memory: memory,
     MemorySwap: memory,
     RestartPolicy: { Name: 'no' },

@@ -21,7 +21,6 @@ export interface TasksOptions {
   readonly ip: string;
   readonly docker: Docker;
   readonly cni: Cni;
-  readonly useCfs: boolean;
   /** Folder of Felix's endpoint status files, or `null` not to wait for Felix. */
   readonly endpointStatusDir: string | null;
   readonly agentId: () => string;
@@ -152,7 +151,7 @@ export class Tasks {
   }
 
   async #launchDocker(task: StoredTask): Promise<void> {
-    const { docker, cni, workDir, useCfs } = this.#options;
+    const { docker, cni, workDir } = this.#options;
     const network = cniNetworkOf(task.info);
     const labels = {
       [ownerLabel]: workDir,
@@ -160,7 +159,7 @@ export class Tasks {
       [cniLabels.id]: task.cniId,
       ...(network === null ? {} : { [cniLabels.network]: JSON.stringify(network) }),
     };
-    const id = await docker.create(`mesos-${task.containerId}`, containerConfig(task.info, labels, useCfs));
+    const id = await docker.create(`mesos-${task.containerId}`, containerConfig(task.info, labels));
     task.dockerId = id;
     this.#store.save(task);
     this.#update(task, 'TASK_STARTING', {});

@@ -64,7 +64,6 @@ function agentOf(
     ip: '10.0.0.2',
     docker,
     cni,
-    useCfs: false,
     endpointStatusDir: null,
     agentId: () => 'A',
     report: (_, status) => told.push(String(status['state'])),

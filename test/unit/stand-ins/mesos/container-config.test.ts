@@ -16,10 +16,10 @@ test('task limits are passed to Docker, and an unknown Docker parameter is rejec
     authorizedKey: 'ssh-ed25519 AAAA',
     storagePath: '/s',
   });
-  const { HostConfig: host } = containerConfig(info, {}, false) as { HostConfig: Record<string, unknown> };
+  const { HostConfig: host } = containerConfig(info, {}) as { HostConfig: Record<string, unknown> };
   assert.deepEqual(host['SecurityOpt'], ['no-new-privileges']);
   assert.equal(host['PidsLimit'], 1_024);
   const { docker } = (info as unknown as { container: { docker: { parameters: object[] } } }).container;
   docker.parameters.push({ key: 'oom-kill-disable', value: 'true' });
-  assert.throws(() => containerConfig(info, {}, false), /oom-kill-disable is not known/);
+  assert.throws(() => containerConfig(info, {}), /oom-kill-disable is not known/);
 });
