@@ -9,6 +9,7 @@
 import { createEvent, type ReportEvent } from '../../domain/events/catalog.ts';
 import { addressOf, parseBlock, release, stringifyExact, type Block } from '../../protocols/calico/ipam.ts';
 import { hostLinkName, ipamPrefix, resourcesOf, type EndpointSpec, type Resource } from '../../protocols/calico/resources.ts';
+import { attempt } from '../../util/attempt.ts';
 import type { EtcdJsonClient, KeyValue } from '../clients/etcd-json.ts';
 import { errorMessageOf } from '../../domain/errors.ts';
 import { tryJson } from '../../util/json.ts';
@@ -174,10 +175,4 @@ export function groupByContainer(
 }
 
 /** Returns `null` for a corrupted block, which the datastore repair restores. */
-export function parsedBlock(text: string): Block | null {
-  try {
-    return parseBlock(text);
-  } catch {
-    return null;
-  }
-}
+export const parsedBlock = (text: string): Block | null => attempt(() => parseBlock(text));

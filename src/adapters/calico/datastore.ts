@@ -2,20 +2,14 @@
 import { randomUUID } from 'node:crypto';
 import { RegentError, errorMessageOf } from '../../domain/errors.ts';
 import { overlap, routesTo } from '../../protocols/calico/ipam.ts';
-import {
-  profileOf,
-  resourceKey,
-  resourcesOf,
-  type EndpointSpec,
-  type PolicySpec,
-  type Resource,
-  type Rule,
-} from '../../protocols/calico/resources.ts';
+import { profileOf, resourceKey, resourcesOf, type PolicySpec, type Rule } from '../../protocols/calico/resources.ts';
+import { succeeds } from '../../util/attempt.ts';
 import { createEtcdJsonClient, endpointsOf, type EtcdJsonClient, type EtcdServers } from '../clients/etcd-json.ts';
 import { followPrefix } from '../clients/etcd-follow.ts';
 import { blockPrefix, groupByContainer, parsedBlock } from './collector.ts';
+import { endpointsIn } from './inventory.ts';
 import { newResource } from './new-resource.ts';
-import { storePolicy, admitting } from './policies.ts';
+import { admitting, listResources, storePolicy } from './policies.ts';
 
 export interface CalicoNode {
   readonly name: string;
@@ -80,11 +74,7 @@ export function createCalicoDatastore(endpoints: EtcdServers, timeoutMs = 5_000)
   const etcd = withCalicoErrors(createEtcdJsonClient(endpoints, timeoutMs), endpoints);
 
   return {
-    answers: () =>
-      etcd.get('/calico').then(
-        () => true,
-        () => false,
-      ),
+    answers: () => succeeds(etcd.get('/calico')),
     clear: () => etcd.deleteAll('/calico/'),
 
     async initialize({ poolName, pool, nodes, natOutgoing = true, endpointToHost = 'Accept' }) {
@@ -155,14 +145,7 @@ export function createCalicoDatastore(endpoints: EtcdServers, timeoutMs = 5_000)
 
     async endpoints() {
       const { keys } = await etcd.list(resourcesOf('workloadendpoints'));
-      return keys.map(({ value }) => {
-        const { spec } = JSON.parse(value) as Resource<EndpointSpec>;
-        return {
-          node: spec.node,
-          containerId: spec.containerID ?? '',
-          addresses: spec.ipNetworks.map((net) => net.replace(/\/\d+$/, '')),
-        };
-      });
+      return endpointsIn(keys).map(({ node, containerId, addresses }) => ({ node, containerId, addresses }));
     },
 
     async allocations(network) {
@@ -222,9 +205,7 @@ function withCalicoErrors(etcd: EtcdJsonClient, servers: EtcdServers): EtcdJsonC
 
 /** Overlapping pools would allocate an address twice. */
 async function refuseOverlap(etcd: EtcdJsonClient, name: string, cidr: string): Promise<void> {
-  const { keys } = await etcd.list(resourcesOf('ippools'));
-  for (const { value } of keys) {
-    const { metadata, spec } = JSON.parse(value) as Resource<{ readonly cidr: string }>;
+  for (const { metadata, spec } of await listResources<{ readonly cidr: string }>(etcd, 'ippools')) {
     if (metadata.name === name || !overlap(spec.cidr, cidr)) continue;
     throw new RegentError('REGENT_CALICO_POOL', `IPPool(${name}) CIDR overlaps with IPPool(${metadata.name}) CIDR ${spec.cidr}`, {
       next: 'Choose a range that no pool uses.',

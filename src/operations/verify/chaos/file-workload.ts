@@ -6,6 +6,7 @@
 import { randomUUID } from 'node:crypto';
 import { setTimeout as delay } from 'node:timers/promises';
 import { errorMessageOf } from '../../../domain/errors.ts';
+import { succeeds } from '../../../util/attempt.ts';
 import { notebookFolder, type ContainerClient, type FileClient, type JupyterFileClient } from './file-clients.ts';
 import {
   applyChange,
@@ -159,10 +160,7 @@ export class FileWorkload implements Workload {
     // The read checks earlier changes, fills this client's cache, and skips a client that is already down.
     await this.#read(client, directory, change.file);
     const startMs = performance.now();
-    const isAcknowledged = await client.change(directory.path, change).then(
-      () => true,
-      () => false,
-    );
+    const isAcknowledged = await succeeds(client.change(directory.path, change));
     directory.changes.push({ client: client.name, change, startMs, endMs: performance.now(), isAcknowledged });
     directory.files = applyChange(directory.files, change);
     // A change through a cached name could reach the file that had this name before.

@@ -3,6 +3,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { randomUUID } from 'node:crypto';
 import type { Operation, Value } from '../../../domain/etcd/linearizability.ts';
 import { RegisterHistories } from '../../../domain/etcd/register-histories.ts';
+import { succeeds } from '../../../util/attempt.ts';
 import { waitUntil } from '../../../util/wait.ts';
 import { etcdEndpoints, execIn, exitReason, type ObservedContainer } from '../cluster-view.ts';
 import type { ChaosCluster } from './cluster.ts';
@@ -71,10 +72,7 @@ export function etcdWorkload({ cluster, containers, random }: WorkloadContext): 
           if (read !== undefined) record({ kind: 'read', value: read, calledMs, returnedMs: performance.now() });
           last = read ?? null;
         } else if (chance < 0.75) {
-          const isDone = await cluster.registers.write(endpoint, key, value).then(
-            () => true,
-            () => false,
-          );
+          const isDone = await succeeds(cluster.registers.write(endpoint, key, value));
           if (isDone) writes += 1;
           record({ kind: 'write', value, calledMs, returnedMs: isDone ? performance.now() : null });
         } else {

@@ -1,6 +1,7 @@
 /** Sets up the veth pair between a container and its agent as Calico does: a /32 address, a virtual gateway and proxy ARP. */
 import { existsSync, readFileSync, readlinkSync, writeFileSync } from 'node:fs';
 import { CniFailure, failureCode } from '../../../protocols/cni/call.ts';
+import { attempt } from '../../../util/attempt.ts';
 import { tryCommand } from '../../../util/process.ts';
 
 /** Every container's gateway; the agent answers ARP for it (Calico documentation, "Why can't I see the 169.254.1.1 address"). */
@@ -45,13 +46,8 @@ export async function attach(netns: string, hostLink: string, link: string, addr
       `link show dev ${link}`,
     ]),
   );
-  const setSysctl = (name: string, value: string): void => {
-    try {
-      writeFileSync(`/proc/sys/net/ipv4/${name}`, value);
-    } catch {
-      // Best effort: this kernel may not have the sysctl.
-    }
-  };
+  // Best effort: this kernel may not have the sysctl.
+  const setSysctl = (name: string, value: string): unknown => attempt(() => writeFileSync(`/proc/sys/net/ipv4/${name}`, value));
   setSysctl(`conf/${hostLink}/proxy_arp`, '1');
   setSysctl(`conf/${hostLink}/forwarding`, '1');
   setSysctl(`conf/${hostLink}/rp_filter`, '1');

@@ -2,6 +2,7 @@
 import { spawn } from 'node:child_process';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { attempt } from '../../../util/attempt.ts';
 import { tryJson } from '../../../util/json.ts';
 import { resultOf } from '../../../util/process.ts';
 import { withTimeout } from '../../../util/wait.ts';
@@ -47,11 +48,8 @@ export function createCni(configDir: string, pluginsDir: string): Cni {
     const child = spawn(program, { env: { ...process.env, ...variables, CNI_ARGS: '' }, detached: true });
     const result = await withTimeout(resultOf(child, { input: JSON.stringify(input), timeoutMs: Infinity }), deadlineMs);
     if (result === null) {
-      try {
-        process.kill(-(child.pid ?? 0), 'SIGKILL');
-      } catch {
-        // The plugin has already exited.
-      }
+      // The plugin may have exited already.
+      attempt(() => process.kill(-(child.pid ?? 0), 'SIGKILL'));
       throw new CniError(`${command} timed out after ${deadlineMs} ms`);
     }
     const { exitCode, stdout, stderr } = result;

@@ -7,6 +7,7 @@ import { once } from 'node:events';
 import { existsSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Message } from '../../../protocols/mesos/codec.ts';
+import { attempt } from '../../../util/attempt.ts';
 import { tryRead } from '../../../util/files.ts';
 
 /** A command's exit status or fatal signal; `null` if its executor died without recording it. */
@@ -76,11 +77,8 @@ export function signalCommand(folder: string, signal: NodeJS.Signals): void {
   const command = readNumber(folder, 'pid');
   // As a process group, 0 means the agent's own, and 1 means every process.
   if (command === null || command <= 1) return;
-  try {
-    process.kill(-command, signal);
-  } catch {
-    // The command has already exited.
-  }
+  // The command may have exited already.
+  attempt(() => process.kill(-command, signal));
 }
 
 function readOutcome(folder: string): ExitStatus {
