@@ -78,7 +78,7 @@ See [regent.yaml](../regent.yaml) for an example, and [${schemaFile}](../${schem
 | List | A YAML list, or items separated by commas or spaces. \`[]\` in a file empties a saved list |
 | Path | A leading \`~\`, \`~USER\` or \`$HOME\` is expanded; under sudo, \`~\` is usually root's home |
 
-A value with two plausible readings, such as \`010\`, \`1.000\` or \`2GB\`, gets a warning that names the one in use.
+Sizes are in powers of 1024, also as \`2GB\`. An ambiguous value, such as \`1.000\` or \`backup-interval: 1M\`, is refused.
 
 A relative path in a file starts at the file's directory; in an option, a variable or a pipe, at the working directory.
 

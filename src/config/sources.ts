@@ -1,5 +1,6 @@
 /** Collects settings from the file, the environment and the options, as canonical text. */
 import { existsSync } from 'node:fs';
+import { refuseAmbiguity } from '../domain/settings/ambiguities.ts';
 import { UsageError } from '../domain/errors.ts';
 import {
   environmentName,
@@ -16,7 +17,6 @@ import { configLimits } from './limits.ts';
 import { parseConfig, type ConfigEntry } from './parse.ts';
 import { expandHome, resolvePath } from './paths.ts';
 import { readConfigText } from './read-text.ts';
-import { doubtsAbout, warnOnce } from './warnings.ts';
 
 /** Values as the user typed them. */
 interface RawSource extends SettingSource {
@@ -30,8 +30,8 @@ interface SourceOptions {
   readonly imageIsPath?: boolean;
   /** Regent wrote the file, so its retired settings are dropped. */
   readonly isGenerated?: boolean;
-  /** Reports a warning. Default: standard error, once per message. */
-  readonly warn?: (message: string) => void;
+  /** The values are about to take effect, so an ambiguous one is refused. A cluster that already has one must stay operable. */
+  readonly isApplied?: boolean;
 }
 
 /**
@@ -63,7 +63,7 @@ export function settingsToRun(sources: readonly SettingSource[]): Settings {
 export function sourcesOf(
   options: Readonly<Record<string, unknown>>,
   environment: Readonly<Record<string, string | undefined>>,
-  { imageIsPath = false, isGenerated = false, warn = warnOnce }: SourceOptions = {},
+  { imageIsPath = false, isGenerated = false, isApplied = false }: SourceOptions = {},
 ): readonly SettingSource[] {
   const { config } = options;
   const home = environment['HOME'];
@@ -86,8 +86,7 @@ export function sourcesOf(
       const entry = entries?.get(flag);
       const isOverridden = sources.slice(index + 1).some((later) => later.values[flag] !== undefined);
       const text = typed === undefined ? undefined : canonicalText(spec, typed, place(flag));
-      const doubts = typed === undefined || text === undefined ? [] : doubtsAbout(spec, entry?.source ?? typed, text);
-      if (!isOverridden) for (const doubt of doubts) warn(`${place(flag)}: ${doubt}`);
+      if (isApplied && !isOverridden && text !== undefined) refuseAmbiguity(spec, place(flag), entry?.source ?? typed ?? text, text);
       const resolve = (path: string): string => resolvePath({ flag, place: place(flag), text: path, directory }, home);
       if (text !== undefined && spec.mapPaths !== undefined) return spec.mapPaths(text, resolve);
       if (text === undefined || text === '' || !(spec.isPath?.(text) ?? (imageIsPath && flag === 'image'))) return text;
@@ -96,9 +95,9 @@ export function sourcesOf(
   }));
 }
 
-/** The file alone, without warnings. Throws as `sourcesOf` does. */
+/** The file alone. Throws as `sourcesOf` does. */
 export function fileSource(config: string): SettingSource {
-  return sourcesOf({ config }, { HOME: process.env['HOME'] }, { warn: () => undefined })[0] as SettingSource;
+  return sourcesOf({ config }, { HOME: process.env['HOME'] })[0] as SettingSource;
 }
 
 function rawFile(given: string, home: string | undefined, isGenerated: boolean): RawSource {

@@ -12,7 +12,7 @@ export async function examine(options: Options, output: Output, target?: Target)
   const invalid: Finding[] = [];
   const report = (cause: unknown): void => void invalid.push({ id: 'settings', ...failure(cause) });
   try {
-    const sources = sourcesOf(options, process.env);
+    const sources = sourcesOf(options, process.env, { isApplied: true });
     const settings = readSettings(sources.map((source) => withValidValues(source, report)));
     const hasHosts = sources.some(({ values }) => values['hosts'] !== undefined);
     if (hasHosts && invalid.length > 0) return invalid;

@@ -57,7 +57,7 @@ export function externalRequest(options: Options): ChangeRequest {
     throw new UsageError(`--${localOnly} needs a local cluster on this machine`, {
       next: 'Pass explicit values. For other packages, put an image on every agent and pass its tag with --image.',
     });
-  const sources = sourcesOf(options, process.env);
+  const sources = sourcesOf(options, process.env, { isApplied: true });
   refuseData(readSettings(sources));
   refuseHostFlags(options, 'Set it in the configuration file, and restart the daemons and gateways. The containers keep running.');
   const change = { image: readSettings(sources).image, ...givenChange(sources) };
@@ -86,7 +86,7 @@ export function serversRequest(options: Options, deployed: Readonly<Record<strin
       next: 'Edit its file and run `./regent deploy FILE`, which uploads the image and replaces one container at a time.',
     });
   refuseHostFlags(options, 'Set it in the cluster file, and run `./regent deploy FILE`, which changes one host at a time.');
-  const sources = sourcesOf(options, process.env).map((source, index) => {
+  const sources = sourcesOf(options, process.env, { isApplied: true }).map((source, index) => {
     const isFile = index === 0 && options['config'] !== undefined;
     const given = Object.entries(source.values).filter(([flag, value]) => !isFile || value !== deployed?.[flag]);
     if (isFile && deployed !== undefined && source.values['hosts'] !== undefined)

@@ -13,7 +13,7 @@ type RunOptions = Options & { readonly config?: string };
 
 export async function run(options: RunOptions, output: Output): Promise<number> {
   const isGenerated = options.config !== undefined && isGeneratedConfig(options.config);
-  const sources = sourcesOf(options, process.env, { isGenerated });
+  const sources = sourcesOf(options, process.env, { isGenerated, isApplied: !isGenerated });
   const given = settingsToRun(sources);
   if (given.storage === replicated && !isGenerated)
     throw new UsageError('storage: replicated is only for `up`', { next: 'Give the folder in which the agents have the share.' });

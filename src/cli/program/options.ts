@@ -1,18 +1,18 @@
 /** Options that several commands share. */
 import { Option, type Command } from 'commander';
-import { warnOnce } from '../../config/warnings.ts';
+import { UsageError } from '../../domain/errors.ts';
 import { settingSpecs, type SettingsCommand, type SettingSpec } from '../../domain/settings.ts';
 import { refuseRetired, retiredSettings } from '../../domain/settings/retired.ts';
 
 /** Lets an option that takes a comma-separated list be repeated. */
 export const appendToList = (value: string, before?: string): string => (before === undefined ? value : `${before},${value}`);
 
-/** The option of a setting that takes a value. Unless it is repeatable, the last one counts, even for a list. */
+/** The option of a setting that takes a value. If a single value is repeated, the last one counts. */
 function valueOption({ flag, placeholder, isList, isRepeatable }: SettingSpec, description: string): Option {
   return new Option(`--${flag} <${placeholder}>`, description).argParser((value: string, before?: string) => {
     if (isRepeatable === true) return appendToList(value, before);
     if (isList === true && before !== undefined && before !== value)
-      warnOnce(`--${flag} is repeated, and only the last one counts. For several items, separate them with commas.`);
+      throw new UsageError(`--${flag} is repeated`, { next: 'Give it once, and separate the items with commas.' });
     return value;
   });
 }

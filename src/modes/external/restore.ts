@@ -72,7 +72,7 @@ export async function restoreForRun(request: RestoreRequest, output: Output): Pr
 }
 
 function override(restored: Readonly<Record<string, string>>, options: Options): Readonly<Record<string, string>> {
-  const sources = sourcesOf(options, process.env);
+  const sources = sourcesOf(options, process.env, { isApplied: true });
   const flags = settingSpecs.map(({ flag }) => flag);
   const unset = typeof options['unset'] === 'string' ? options['unset'].split(',') : [];
   for (const flag of unset) refuseRetired('--unset', flag);

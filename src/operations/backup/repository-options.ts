@@ -6,7 +6,7 @@ import { readSettingFile } from '../../adapters/setting-files.ts';
 import { UsageError } from '../../domain/errors.ts';
 import { pathOrUrl } from '../../domain/settings/values.ts';
 import type { Options } from '../../config/options.ts';
-import { doubtsAbout, warnOnce } from '../../config/warnings.ts';
+import { refuseAmbiguity } from '../../domain/settings/ambiguities.ts';
 
 /** Also expands a leading tilde, which a shell does not do in `--option=~/path`. */
 export const absolutePath = (path: string): string => resolve(path.replace(/^~(?=\/|$)/, homedir));
@@ -31,7 +31,7 @@ export async function givenRepository(options: Options, environment: NodeJS.Proc
   const password = file === undefined ? environment['RESTIC_PASSWORD'] : readSettingFile(file, '--password-file');
   if (password === undefined)
     throw new UsageError('--repository needs a password', { next: 'Pass --password-file FILE, or set RESTIC_PASSWORD.' });
-  for (const doubt of doubtsAbout({ ...pathOrUrl(), flag: 'repository' }, repository, repository)) warnOnce(`--repository: ${doubt}`);
+  refuseAmbiguity({ ...pathOrUrl(), flag: 'repository' }, '--repository', repository, repository);
   const inherited = (repository.startsWith('s3:') ? s3Variables : []).filter((name) => environment[name] !== undefined);
   return checkAccess({
     location: repository !== '' && pathOrUrl().isPath?.(repository) === true ? absolutePath(repository) : repository,

@@ -22,11 +22,9 @@ import { environmentName, readSettings, settingSpecs, type Settings } from '../.
 
 const fitsSchema = new Ajv().compile(JSON.parse(readFileSync(join(docsFolder, 'regent.schema.json'), 'utf8')) as object);
 let root = '';
-let warnings: string[] = [];
 
 beforeEach(() => {
   root = realpathSync(mkdtempSync(join(tmpdir(), 'regent-config-')));
-  warnings = [];
   mkdirSync(join(root, 'work'));
   process.chdir(join(root, 'work'));
 });
@@ -42,8 +40,7 @@ function write(path: string, content: string | Buffer = ''): string {
 }
 
 function read(options: Record<string, unknown>, environment: Record<string, string> = {}, imageIsPath = false): Settings {
-  const warn = (message: string): void => void warnings.push(message);
-  return readSettings(sourcesOf(options, { HOME: join(root, 'home'), ...environment }, { imageIsPath, warn }));
+  return readSettings(sourcesOf(options, { HOME: join(root, 'home'), ...environment }, { imageIsPath, isApplied: true }));
 }
 
 let files = 0;
@@ -193,41 +190,39 @@ test('a mistyped path is pointed out before the advice to stop a running cluster
 });
 
 describe('a value with two readings', () => {
-  const cases: readonly (readonly [flag: string, text: string, value: unknown, warning: RegExp, ...clear: string[]])[] = [
-    ['mem', '0512', 512, /"0512" is read as 512.*octal/, '512', '0800'],
-    ['https-port', '0443', 443, /read as 443/, '07'],
-    ['listen', '0.0.0.0:0443', '0.0.0.0:0443', /read as 0.0.0.0:443/, '0.0.0.0:443', '8888'],
-    ['election-ms', '1.000ms 1s', 1001, /decimal point, as 1001 ms.*"1000ms 1s"/, '1.500s', '1.5s'],
-    ['min-free-disk', '1.024M', 1, /as 1 MiB.*"1024M"/, '0.125G', '0', '1024'],
-    ['mem', '2GB', 2048, /2048 MiB.*"2GiB"/, '2G', '2GiB', '2Gi'],
-    ['backup-interval', '1M', '1M', /minutes, not months.*"1min" or "30d"/, '1m', '30M', '1Min'],
-    ['backup-keep', '1d6m', '1d6m', /minutes, not months/, '1d6min', '30d', '30'],
-    ['mesos', 'http://192.0.2.010:5050', 'http://192.0.2.010:5050', /which is 192.0.2.8/, 'http://192.0.2.10:5050', 'http://192.0.2.01'],
-    ['egress-proxy', 'u:secret@192.0.2.011:1', 'http://u:secret@192.0.2.011:1', /^(?!.*secret).*which is 192.0.2.9/],
-    ['egress', 'all', ['internet'], /excludes private networks/, 'internet', 'direct', 'off'],
-    ['egress', '.example.org', ['example.org', '*.example.org'], /as well as its subdomains/, 'example.org,*.example.org'],
-    ['egress', '192.0.2.7/24', ['192.0.2.7/24'], /all of 192.0.2.0\/24/, '192.0.2.0/24', '192.0.2.7', '192.0.2.7/32'],
+  const cases: readonly (readonly [flag: string, text: string, advice: RegExp, ...clear: string[]])[] = [
+    ['election-ms', '1.000ms 1s', /"1000ms 1s"/, '1.500s', '1.5s'],
+    ['min-free-disk', '1.024M', /"1024M"/, '0.125G', '0', '1024'],
+    ['backup-interval', '1M', /"1min", and for months "30d"/, '1m', '30M', '1Min'],
+    ['backup-keep', '1d6m', /"1d6min"/, '1d6min', '30d', '30'],
+    ['mesos', 'http://192.0.2.010:5050', /is 192.0.2.8/, 'http://192.0.2.10:5050', 'http://192.0.2.01'],
+    ['egress-proxy', 'u:secret@192.0.2.011:1', /is 192.0.2.9/],
+    ['egress', '192.0.2.7/24', /"192.0.2.0\/24"/, '192.0.2.0/24', '192.0.2.7', '192.0.2.7/32'],
+    ['backup-repository', 'me@nas:/b', /"sftp:"/, './me@nas:/b', 'sftp:me@nas:/b', '/a.b:c'],
+    ['backup-repository', '192.0.2.1:b', /"sftp:"/],
+    ['backup-repository', 'nas.example.org:/b', /"sftp:"/],
   ];
-  for (const [flag, text, value, warning, ...clear] of cases)
-    test(`keeps its meaning, with a warning: ${flag} ${text}`, () => {
-      for (const way of everyWay(flag, text)) {
-        assert.deepEqual(way(), value);
-        assert.match(warnings.splice(0).join('\n'), warning);
-      }
+  for (const [flag, text, next, ...clear] of cases)
+    test(`is refused if the wrong one can do harm: ${flag} ${text}`, () => {
+      for (const way of everyWay(flag, text)) assert.throws(way, { code: 'REGENT_USAGE', message: /^(?!.*secret).* is ambiguous$/, next });
       for (const other of clear) for (const way of everyWay(flag, other)) way();
-      assert.deepEqual(warnings, []);
     });
 
-  test('that YAML converts keeps its meaning, with a warning if it is a number or an empty egress', () => {
-    const files: readonly (readonly [string, Partial<Settings>, RegExp])[] = [
-      ['backup-keep: 1.000', { backupKeep: 1 }, /key backup-keep \(line 1\): "1.000" .*as 1\. .*"1000"/],
-      ['%YAML 1.1\n---\nmem: 0512', { mem: 330 }, /read as 330/],
-    ];
-    for (const [text, expected, warning] of files) {
-      assert.deepEqual(fromFile(text), { ...readSettings([]), ...expected });
-      assert.match(warnings.splice(0).join('\n'), warning);
-    }
+  for (const [flag, text, value] of [
+    ['mem', '0512', 512],
+    ['https-port', '0443', 443],
+    ['mem', '2GB', 2048],
+    ['egress', 'all', ['internet']],
+    ['egress', '.example.org', ['example.org', '*.example.org']],
+  ] as const)
+    test(`otherwise has the usual one: ${flag} ${text}`, () => {
+      for (const way of everyWay(flag, text)) assert.deepEqual(way(), value);
+    });
+
+  test('is judged as it was typed, not as YAML converts it', () => {
+    assert.throws(() => fromFile('backup-keep: 1.000'), { message: /key backup-keep \(line 1\): "1.000" is ambiguous/, next: /"1000"/ });
     const keywords: readonly (readonly [string, Partial<Settings>])[] = [
+      ['%YAML 1.1\n---\nmem: 0512', { mem: 330 }],
       ['%YAML 1.1\n---\nname: no', { name: 'false' }],
       ['ssh-user: True', { sshUser: 'true' }],
       ['name: null\nbackup-repository: ~', {}],
@@ -237,28 +232,18 @@ describe('a value with two readings', () => {
     fromFile(
       'tls: True\ncpus: 1.500\nmem: null\nname: "null"\ntls-cert: ~\ntls-key: null\nhosts: []\nimage:\ninspect: False\negress: False',
     );
-    assert.deepEqual(warnings, []);
   });
 
-  test('that looks like a server but is a folder gets a warning', () => {
-    for (const text of ['me@nas:/b', '192.0.2.1:b', 'nas.example.org:/b'])
-      assert.equal(read({ backupRepository: text }).backupRepository, join(root, 'work', text));
-    for (const text of ['./me@nas:/b', 'sftp:me@nas:/b', '/a.b:c']) read({ backupRepository: text });
-    assert.equal(warnings.filter((warning) => warning.includes('local folder')).length, 3);
+  test('is accepted if it is overridden, or only read', () => {
+    const config = file('backup-keep: 1d6m');
+    assert.equal(read({ config, backupKeep: '30d' }).backupKeep, '30d');
+    assert.equal(readSettings(sourcesOf({ config }, {})).backupKeep, '1d6m');
   });
 
-  test('gets no warning if it is overridden or refused', () => {
-    read({ config: file('mem: 2GB'), mem: '2G' });
-    assertRefused(() => read({ mem: '2TB' }), /not allowed/);
-    assert.deepEqual(warnings, []);
-  });
-
-  test('gets a warning in a repeated list option', (t) => {
-    const write = t.mock.method(process.stderr, 'write', () => true);
-    const up = withSettings(new Command(), 'up');
-    up.parseOptions(['--egress', 'a.org', '--egress', 'b.org', '--mem', '1G', '--mem', '2G']);
-    assert.equal(up.opts()['egress'], 'b.org');
-    assert.match(write.mock.calls.map((call) => String(call.arguments[0])).join(''), /^.*--egress is repeated.*\n$/);
+  test('is refused in a repeated list option', () => {
+    const parseUp = (...args: string[]) => withSettings(new Command(), 'up').parseOptions(args);
+    parseUp('--egress', 'a.org', '--egress', 'a.org', '--mem', '1G', '--mem', '2G');
+    assert.throws(() => parseUp('--egress', 'a.org', '--egress', 'b.org'), { message: '--egress is repeated', next: /commas/ });
   });
 
   test('is decimal in options that are no settings, and a bare timeout is in seconds', () => {
@@ -278,7 +263,6 @@ describe('a path', () => {
     assert.equal(read({ keyFile: `~${userInfo().username}/k` }).keyFile, join(userInfo().homedir, 'k'));
     write('home/regent.yaml', 'key-file: k');
     assert.equal(read({ config: '~/regent.yaml' }).keyFile, join(root, 'home/k'));
-    assert.deepEqual(warnings, []);
   });
 
   test('with an unknown user or another variable is refused', () => {

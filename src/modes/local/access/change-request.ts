@@ -49,7 +49,7 @@ export async function localRequest({ name, api }: Cluster, options: Options, out
   if (readUpgradeRecord(name) !== null)
     throw new RegentError('REGENT_NOT_NOW', 'an upgrade is unfinished', { next: 'Finish it with `./regent upgrade` first.' });
   const warn = (message: string): void => output.err(`regent: ${message}\n`);
-  const sources = sourcesOf({ ...options, name }, process.env, { imageIsPath: true });
+  const sources = sourcesOf({ ...options, name }, process.env, { imageIsPath: true, isApplied: true });
   const given = changeable.filter((flag) => flag in givenValues(sources) || droppedBy(options, sources).has(flag));
   // Closing egress must not wait for the work that holds up another change.
   const isLive = given.length > 0 && given.every((flag) => needsStep([flag], 'live'));

@@ -52,7 +52,7 @@ export interface StartPlan extends MergedSettings, Pick<SavedSettings, 'addresse
  * @throws {UsageError} if a setting is invalid, or would change a running cluster
  */
 export function planStart(options: Readonly<Record<string, unknown>>, output: Output, { afterStop = false } = {}): StartPlan {
-  const sources = sourcesOf(options, process.env, { imageIsPath: true });
+  const sources = sourcesOf(options, process.env, { imageIsPath: true, isApplied: true });
   const { name } = readSettings(sources);
   requireKnownState(name);
   const cluster = readDescription(name) ?? readFormerDescription(name);

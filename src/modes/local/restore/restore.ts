@@ -118,7 +118,7 @@ async function writeStateFolder(job: RestoreJob, options: Options, output: Outpu
   const { name, manifest } = job;
   const paths = clusterPaths(name);
   const { values, files } = relocateSettings(job, join(paths.state, 'restored'), output);
-  const sources = sourcesOf(options, process.env);
+  const sources = sourcesOf(options, process.env, { isApplied: true });
   const { settings, defaults } = await settingsToRestore(job, values, givenValues(sources), output);
   // Rejects invalid options while nothing is written yet.
   const begun = readFormerDescription(name);

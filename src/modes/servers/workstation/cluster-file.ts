@@ -63,7 +63,7 @@ const paired = [
  * @throws {UsageError} that names the line and the key
  */
 export function readClusterFile(path: string): ClusterFile {
-  const source = sourcesOf({ config: path }, { HOME: process.env['HOME'] }, { imageIsPath: true })[0] as SettingSource;
+  const source = sourcesOf({ config: path }, { HOME: process.env['HOME'] }, { imageIsPath: true, isApplied: true })[0] as SettingSource;
   const settings = readSettings([source]);
   const entries = (settings.hosts ?? []).flatMap((text) => parseHostEntry(text) ?? []);
   const file = { ...source, path, settings, entries, pool: settings.pool ?? defaultPool };
