@@ -21,6 +21,8 @@ export interface SshOptions {
   readonly privateKeys: readonly string[];
   /** The expected host key. `null` accepts any key, which the caller then pins. */
   readonly fingerprint: string | null;
+  /** Closes the connection, or ends the attempt. */
+  readonly signal?: AbortSignal;
 }
 
 export interface SshConnection {
@@ -124,8 +126,16 @@ export function connect(options: SshOptions): Promise<SshConnection> {
       exec: (script) =>
         new Promise((opened, failed) => client.exec(script, (error, channel) => (error === undefined ? opened(channel) : failed(error)))),
       onClose: (listener) => void listeners.push(listener),
-      close: () => void client.end(),
+      close() {
+        client.end();
+        // A dead container never closes its side, and its commands would wait for the keepalive timeout.
+        socket.destroySoon();
+      },
     };
+    options.signal?.addEventListener('abort', () => {
+      if (isOpen) connection.close();
+      else fail(new RegentError('REGENT_NODE_UNREACHABLE', `the SSH connection with ${options.host} is no longer needed`, { next }));
+    });
     client.connect({
       sock: socket,
       username: options.username,

@@ -14,7 +14,7 @@ const identifyMs = 5_000;
 export const nodeKey = ({ taskId, address }: Node): string => `${taskId} ${address}`;
 
 export class ConnectionPool {
-  readonly #connections = new Map<string, Promise<SshConnection>>();
+  readonly #connections = new Map<string, { readonly opened: Promise<SshConnection>; readonly closer: AbortController }>();
   readonly #fingerprints = new Map<string, string>();
   readonly #authority: Pick<Authority, 'daemonKeys'>;
   readonly #port: number;
@@ -29,7 +29,7 @@ export class ConnectionPool {
    * open for the others.
    */
   connection(node: Node, signal: AbortSignal): Promise<SshConnection> {
-    const shared = this.#connections.get(nodeKey(node)) ?? this.#open(node);
+    const shared = this.#connections.get(nodeKey(node))?.opened ?? this.#open(node);
     return new Promise((resolve, reject) => {
       const abort = (): void => reject(new RegentError('REGENT_NODE_UNREACHABLE', `the request to ${node.address} was cancelled`));
       if (signal.aborted) return abort();
@@ -73,16 +73,18 @@ export class ConnectionPool {
   #open(node: Node): Promise<SshConnection> {
     const key = nodeKey(node);
     const fingerprint = this.#fingerprints.get(key) ?? null;
+    const closer = new AbortController();
     const opened = connect({
       host: node.address,
       port: this.#port,
       username: 'root',
       privateKeys: this.#authority.daemonKeys.map(({ privateKey }) => privateKey),
       fingerprint,
+      signal: closer.signal,
     }).then((connection) => (fingerprint === null ? identified(connection, node, stretch(identifyMs)) : connection));
-    this.#connections.set(key, opened);
+    this.#connections.set(key, { opened, closer });
     const drop = (): void => {
-      if (this.#connections.get(key) === opened) this.#connections.delete(key);
+      if (this.#connections.get(key)?.opened === opened) this.#connections.delete(key);
     };
     opened.then((connection) => connection.onClose(drop), drop);
     return opened;
@@ -101,10 +103,7 @@ export class ConnectionPool {
   }
 
   #disconnect(key: string): void {
-    this.#connections.get(key)?.then(
-      (connection) => connection.close(),
-      () => undefined,
-    );
+    this.#connections.get(key)?.closer.abort();
     this.#connections.delete(key);
   }
 }

@@ -73,6 +73,17 @@ test('a closed connection notifies its listeners and refuses work', async (t) =>
   assert.equal(ends[1], 'Not connected');
 });
 
+test('closing a connection fails its commands without a keepalive timeout, although the peer is dead', async (t) => {
+  const connects = t.mock.method(Socket.prototype, 'connect');
+  t.mock.timers.enable({ apis: ['setInterval'] });
+  const { connection, signal } = await connected(t);
+  // Nothing arrives any more, not even the peer's close.
+  t.mock.method(connects.mock.calls[0]?.result ?? assert.fail(), 'push', () => false);
+  const result = connection.run('x', { signal });
+  connection.close();
+  await fails(result, /did not finish/);
+});
+
 test('a command gets its input, and returns both outputs and its exit code', async (t) => {
   const { server, connection, signal, listeners } = await connected(t);
   server.handle = (channel, command) => {

@@ -38,6 +38,17 @@ test('a forgotten connection that closes late does not displace its successor', 
   assert.ok(successor !== former && (await pool.connection(node, signal)) === successor);
 });
 
+test('forgetting a dead container ends the wait for its connection', async (t) => {
+  const { pool, signal } = await pooled(t);
+  const connects = t.mock.method(Socket.prototype, 'connect');
+  const command = pool.run(node, 'writing', 'x', signal);
+  const socket = connects.mock.calls[0]?.result ?? assert.fail();
+  t.mock.method(socket, 'push', () => false);
+  pool.forget(node);
+  await assert.rejects(within('the failure', command), { code: 'REGENT_NODE_UNREACHABLE', message: /no longer needed/ });
+  assert.ok(socket.destroyed);
+});
+
 test('a cancellation rejects its caller only', async (t) => {
   const { pool, controller, signal } = await pooled(t);
   const [cancelled, other] = [pool.connection(node, signal), pool.connection(node, t.signal)];
