@@ -1,4 +1,5 @@
 import type { Change, ChangePlan } from '../domain/changes/changes.ts';
+import type { Fault } from '../domain/monitoring/incidents.ts';
 import type { ClusterStatus } from '../domain/monitoring/status.ts';
 import type { Node } from '../ports/node-shell.ts';
 import type { Scrape } from '../util/metrics-registry.ts';
@@ -27,6 +28,8 @@ export interface DaemonContext extends FeaturePorts, DaemonLog, EventLog, Inspec
   readonly status: () => ClusterStatus;
   /** Adds fields to every status. */
   readonly extendStatus: (fields: (status: ClusterStatus) => Partial<ClusterStatus>) => void;
+  /** The open incident, which the feature `history` records. It has no faults while none is open. */
+  readonly incident: { faults: () => readonly Fault[] };
   /** Further metrics of the active daemon, by collector name. Each resolves to the function that adds its samples. */
   readonly collectors: Map<string, () => Promise<(scrape: Scrape) => void>>;
   /** Each may refuse a change by throwing, before any of it is stored. A dry run skips them. */

@@ -68,6 +68,7 @@ export async function runDaemon(given: GivenSettings, extraFeatures: readonly Fe
     storedNodes: storedNodesReader(settings),
     status: () => statusFields.reduce<ClusterStatus>((status, fields) => ({ ...status, ...fields(status) }), statusOf(daemon)),
     extendStatus: (fields) => void statusFields.push(fields),
+    incident: { faults: () => [] },
     collectors: new Map(),
     beforeApply: new Set(),
     afterApply: new Set(),

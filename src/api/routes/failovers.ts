@@ -18,6 +18,7 @@ const fault = s.object<Fault>({
 const outage = s.object<Outage>({
   startMs: s.number(),
   downtimeMs: s.integer(),
+  isLowerBound: s.boolean('Whether no daemon watched a part of it'),
   cause: fault,
   daemonWaitMs: s.integer('The part of the downtime in which no daemon was active'),
 });

@@ -43,6 +43,7 @@ export const history: Feature = (daemon) => {
   daemon.onEvent(({ code, severity, sentence }) => {
     if (code === 'disk.filled') inspector.feed.append({ type: '@inspector.decision', code, severity, sentence });
   });
+  daemon.incident.faults = () => recorder.openFaults();
   recallLeaders(actor, recorder, showAsLeader);
   const library = new IncidentLibrary(recorder, clock);
   inspector.setArchive(library);

@@ -1,5 +1,5 @@
 /** Turns a derived incident into its entry in the archive. */
-import { detailsOf, incidentLimits, isDaemonStop, type Fault, type Incident } from '../../domain/monitoring/incidents.ts';
+import { detailsOf, downtimeOf, incidentLimits, isDaemonStop, type Fault, type Incident } from '../../domain/monitoring/incidents.ts';
 import type { DerivedIncident } from '../../inspector/incidents/derive.ts';
 import type { Trace } from '../../inspector/incidents/trace.ts';
 
@@ -25,12 +25,10 @@ export function entryOf(derived: DerivedIncident, earlier: Entry | undefined, no
   const faults = [...before.faults, ...derived.faults.filter((fault) => !isKnown(fault)).map(stored)];
   // A standby's probes failed at the same time as those of the daemon that it replaced.
   const resumedMs = derived.outages[0]?.startMs ?? Infinity;
-  const ended = before.outages.map((each) => ({ ...each, downtimeMs: Math.round(Math.min(each.downtimeMs, resumedMs - each.startMs)) }));
-  const overlapMs = before.outages.reduce((sum, each, index) => sum + each.downtimeMs - Math.max(0, ended[index]?.downtimeMs ?? 0), 0);
-  const outages = [
-    ...ended.filter(({ downtimeMs }) => downtimeMs > 0),
-    ...derived.outages.map((each) => ({ ...each, cause: stored(each.cause) })),
-  ];
+  const ended = before.outages
+    .map((each) => ({ ...each, downtimeMs: Math.round(Math.min(each.downtimeMs, resumedMs - each.startMs)) }))
+    .filter(({ downtimeMs }) => downtimeMs > 0);
+  const outages = [...ended, ...derived.outages.map((each) => ({ ...each, cause: stored(each.cause) }))];
   const longest = outages.toSorted((a, b) => b.downtimeMs - a.downtimeMs)[0];
   const { sentence, code, hostnames } = longest?.cause ?? faults.find((fault) => !isDaemonStop(fault)) ?? (faults[0] as Fault);
   return {
@@ -40,7 +38,7 @@ export function entryOf(derived: DerivedIncident, earlier: Entry | undefined, no
     cause: sentence,
     causeCode: code,
     hostnames,
-    downtimeMs: (earlier?.downtimeMs ?? 0) - overlapMs + derived.downtimeMs,
+    downtimeMs: (earlier?.downtimeMs ?? 0) - downtimeOf(before.outages) + downtimeOf(outages),
     faults: faults.slice(0, incidentLimits.details),
     outages: outages.slice(0, incidentLimits.details),
     hasGap: faults.some(isDaemonStop),

@@ -7,7 +7,7 @@ import type { Clock } from '#inspector/clock.ts';
 import type { Feed } from '#inspector/feed.ts';
 import type { FeedEvent, Seq } from '#inspector/feed-format.ts';
 import { recordingLines } from '#inspector/recording.ts';
-import type { Incident } from '../../domain/monitoring/incidents.ts';
+import type { Fault, Incident } from '../../domain/monitoring/incidents.ts';
 import { Queues } from '../../domain/queues.ts';
 import { shownAsLeader } from '../../inspector/display-names.ts';
 import { clusterIn, gapCodes, routeIn, type ClusterFacts } from '../../inspector/facts.ts';
@@ -104,6 +104,12 @@ export class IncidentRecorder {
     });
   }
 
+  /** The faults of the incident that is open, as its entry will list them. */
+  openFaults(): readonly Fault[] {
+    const [open, nowMs] = [this.#open, this.#options.clock.now()];
+    return (open && entryOf(deriveIncident(open.trace, nowMs), open.earlier, nowMs).faults) ?? [];
+  }
+
   /** Stores what is pending. A standby that becomes active while all daemons are being stopped has nothing to report. */
   async stop(isRequested = false): Promise<void> {
     const isActive = !this.#is('readOnly');
@@ -197,17 +203,8 @@ export class IncidentRecorder {
     const { feed } = this.#options;
     const { seq, atMs, facts } = stateOf(feed);
     const fromSeq = isTakeover ? seq : Math.max(this.#leadSeq(), this.#healthySeq ?? 0);
-    const draft = {
-      id: null,
-      trace,
-      isTakeover,
-      capture: new Capture(feed),
-      openedMs: atMs,
-      tag: tagOf(facts),
-      fromSeq,
-      toSeq: null,
-      isUnsaved: false,
-    };
+    const progress = { id: null, fromSeq, toSeq: null, isUnsaved: false };
+    const draft = { ...progress, trace, isTakeover, capture: new Capture(feed), openedMs: atMs, tag: tagOf(facts) };
     this.#drafts = [...this.#drafts, draft].slice(-maxUnsaved);
   }
 

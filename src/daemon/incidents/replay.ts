@@ -5,7 +5,7 @@
 import { createFeed, type Feed, type NewEvent } from '#inspector/feed.ts';
 import type { FeedEvent, Json, KeyFrame, MachineDefinition, RecordingHeader } from '#inspector/feed-format.ts';
 import { emptyState, frameOf } from '#inspector/feed-state.ts';
-import type { Incident } from '../../domain/monitoring/incidents.ts';
+import { daemonStopped, isDaemonStop, type Incident } from '../../domain/monitoring/incidents.ts';
 import { clusterIn, gapCodes } from '../../inspector/facts.ts';
 import { isQuiet } from '../../inspector/health.ts';
 import { linesIn } from './chunks.ts';
@@ -48,7 +48,7 @@ function begin(incident: Incident, header: RecordingHeader, frame: KeyFrame): Jo
 
 class JoinedFeed {
   readonly feed: Feed;
-  readonly #startMs: number;
+  readonly #incident: Incident;
   #run: string;
   #part = 1;
   /** The current part's first sequence number, and what is added to it and the later ones. */
@@ -57,13 +57,13 @@ class JoinedFeed {
   /** Is added to the current part's times, if its host's clock was behind the previous one. */
   #timeOffsetMs = 0;
 
-  constructor({ id, startMs }: Incident, header: RecordingHeader, frame: KeyFrame) {
+  constructor(incident: Incident, header: RecordingHeader, frame: KeyFrame) {
     this.#run = header.run;
-    this.#startMs = startMs;
+    this.#incident = incident;
     this.feed = createFeed({
       clock: { now: () => frame.atMs, after: () => () => {} },
-      run: `incident-${id}-${header.run}`,
-      title: `${header.title}: incident ${id}`,
+      run: `incident-${incident.id}-${header.run}`,
+      title: `${header.title}: incident ${incident.id}`,
       source: header.source,
       keep: Infinity,
       from: { frame, startedMs: frame.atMs },
@@ -80,23 +80,26 @@ class JoinedFeed {
   /** Marks a gap, and then replaces the state with the frame's. */
   resumeAt({ run }: RecordingHeader, original: KeyFrame): void {
     const { state } = this.feed;
+    const { startMs, faults = [] } = this.#incident;
     const isTakeover = run !== this.#run;
     this.#run = run;
     this.#part += 1;
     this.#timeOffsetMs = Math.max(0, state.atMs - original.atMs);
     const frame = this.#renamed(original);
     const toMs = frame.atMs + this.#timeOffsetMs;
-    const fromMs = Math.min(toMs, Math.max(state.atMs, this.#startMs));
+    const fromMs = Math.min(toMs, Math.max(state.atMs, startMs));
 
     const gap = isTakeover
       ? { code: gapCodes.takeover, sentence: 'the active daemon stopped, so nothing is recorded until another one takes over' }
       : { code: gapCodes.omitted, sentence: 'a part of this long incident is not recorded' };
-    const unknownStart = isTakeover &&
-      toMs - this.#startMs < minKnownGapMs && {
-        sentence: 'the active daemon stopped at an unknown time after its last stored state, and another one takes over',
-        fields: { sinceMs: state.atMs },
-      };
-    this.#append({ type: '@inspector.decision', ...gap, ...unknownStart, severity: 'warning', forMs: toMs - fromMs }, fromMs);
+    const isStartUnknown = isTakeover && toMs - startMs < minKnownGapMs;
+    if (isStartUnknown)
+      gap.sentence = 'the active daemon stopped at an unknown time after its last stored state, and another one takes over';
+    // Only the entry knows why the daemon stopped.
+    const stop = faults.findLast((fault) => isDaemonStop(fault) && fault.atMs <= original.atMs);
+    const wasRequested = [true, false].find((each) => daemonStopped(each) === stop?.sentence);
+    const fields = { ...(isStartUnknown && { sinceMs: state.atMs }), ...(isTakeover && wasRequested !== undefined && { wasRequested }) };
+    this.#append({ type: '@inspector.decision', ...gap, fields, severity: 'warning', forMs: toMs - fromMs }, fromMs);
     const facts = clusterIn(state);
     if (isTakeover && facts !== null) {
       const changes = facts.daemons.map((_, index) => [['daemons', index, 'leads'], false] as const);

@@ -3,6 +3,7 @@ import { readMesosAccess } from '../../adapters/mesos/access.ts';
 import { activeAgents } from '../../adapters/mesos/operator.ts';
 import type { Job } from '../../domain/jobs/job.ts';
 import type { HostStatus } from '../../domain/monitoring/host-health.ts';
+import { describeFaults } from '../../domain/monitoring/incidents.ts';
 import * as findings from '../../domain/notifications/findings.ts';
 import type { Finding, Findings, Outbox } from '../../domain/notifications/outbox.ts';
 import { sharedResult } from '../../util/shared-result.ts';
@@ -61,6 +62,13 @@ export function watchCluster(daemon: DaemonContext, survey?: SurveyHosts): (outb
     return finding.problem === undefined || performance.now() - sinceMs >= graceMs ? finding : {};
   }
 
+  /** Adds the open incident's faults to a problem, in the words of the inspector and `history`. */
+  function withFaults({ problem, ...finding }: Finding): Finding {
+    if (problem === undefined) return finding;
+    const detail = [problem.detail, describeFaults(daemon.incident.faults())].filter(Boolean).join('. Cause: ');
+    return { ...finding, problem: { ...problem, ...(detail !== '' && { detail }) } };
+  }
+
   const ofJob = (job: Job): readonly [string, Finding] => [job.id, ofJobs.getOrInsertComputed(job, findings.jobFinding)];
 
   return ({ announced }) => {
@@ -77,8 +85,8 @@ export function watchCluster(daemon: DaemonContext, survey?: SurveyHosts): (outb
     const ofServers = (surveyed ?? []).map(({ name, report }) => report && { host: name, freeMib: report.freeMib });
     return {
       cluster: {
-        quorum: findings.quorumFinding(status),
-        repair: lasting('repair', findings.repairFinding(status), repairMs),
+        quorum: withFaults(findings.quorumFinding(status)),
+        repair: withFaults(lasting('repair', findings.repairFinding(status), repairMs)),
         rebalance: lasting('rebalance', findings.rebalanceFinding(status)),
         mesos: lasting('mesos', findings.mesosFinding(status)),
         storage: lasting('storage', findings.storageFinding(facts.storage)),

@@ -48,6 +48,9 @@ export function withFailovers(history: readonly Failover[], added: readonly Fail
   return [...entries.values()].slice(-capacity);
 }
 
-export function formatDowntime({ downtimeMs, isLowerBound }: Pick<Failover, 'downtimeMs' | 'isLowerBound'>): string {
-  return `${isLowerBound ? 'at least ' : ''}${downtimeMs < 1_000 ? `${downtimeMs} ms` : `${(downtimeMs / 1_000).toFixed(1)} s`}`;
-}
+export type Downtime = Pick<Failover, 'downtimeMs' | 'isLowerBound'>;
+
+const formatMs = (ms: number): string => (ms < 1_000 ? `${ms} ms` : `${(ms / 1_000).toFixed(1)} s`);
+
+export const formatDowntime = ({ downtimeMs, isLowerBound }: Downtime, format = formatMs): string =>
+  (isLowerBound ? 'at least ' : '') + format(downtimeMs);

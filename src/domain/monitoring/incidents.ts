@@ -1,6 +1,6 @@
 /** An incident lasts from when a healthy cluster becomes unhealthy, or loses its active daemon, until it is healthy again. */
-import type { HostnamesByTask } from '../containers/container-labels.ts';
-import type { Failover } from './failovers.ts';
+import { taskIdsIn, withContainerLabels, type HostnamesByTask } from '../containers/container-labels.ts';
+import { formatDowntime, type Downtime, type Failover } from './failovers.ts';
 
 /** `stopped` means that the cluster was stopped before it had recovered. */
 export const incidentOutcomes = ['recovered', 'ongoing', 'stopped'] as const;
@@ -17,9 +17,8 @@ export interface Fault {
 }
 
 /** One stretch of downtime. */
-export interface Outage {
+export interface Outage extends Downtime {
   readonly startMs: number;
-  readonly downtimeMs: number;
   readonly cause: Fault;
   /** The part of the downtime in which no daemon was active to end it. */
   readonly daemonWaitMs: number;
@@ -62,13 +61,37 @@ export function detailsOf(incident: Omit<Incident, 'id' | 'recordingBytes'>): Re
   const { startMs, downtimeMs, hasGap, hostnames } = incident;
   const cause = { atMs: startMs, code: incident.causeCode, sentence: incident.cause, hostnames, agents: {} };
   const stop = hasGap && !isDaemonStop(cause) ? [{ ...cause, code: null, sentence: stopped }] : [];
-  const { faults = [...stop, cause], outages = downtimeMs > 0 ? [{ startMs, downtimeMs, cause, daemonWaitMs: 0 }] : [] } = incident;
-  return { faults, outages };
+  const outages = downtimeMs > 0 ? [{ startMs, downtimeMs, isLowerBound: hasGap, cause, daemonWaitMs: 0 }] : [];
+  return { faults: incident.faults ?? [...stop, cause], outages: incident.outages ?? outages };
+}
+
+export const downtimeOf = (parts: readonly Downtime[]): number => parts.reduce((sum, { downtimeMs }) => sum + downtimeMs, 0);
+
+/** A fault, with each container under the hostname that it had then, and its agent. */
+export function describeFault({ sentence, hostnames, agents }: Pick<Fault, 'sentence' | 'hostnames' | 'agents'>): string {
+  const [subject = ''] = taskIdsIn(sentence);
+  const hostname = sentence.startsWith(`${subject} `) ? hostnames[subject] : undefined;
+  const role = hostname === undefined ? '' : `the ${hostname.endsWith('-0') ? 'leader' : 'follower'} `;
+  const placed = Object.entries(agents).reduce(
+    (text, [taskId, agent]) => text.replaceAll(RegExp(`${taskId}\\b`, 'g'), () => `${hostnames[taskId] ?? 'a new container'} (${agent})`),
+    sentence,
+  );
+  return role + withContainerLabels(placed, hostnames);
+}
+
+export const describeFaults = (faults: readonly Fault[]): string => faults.map(describeFault).join('; ');
+
+/** An outage's fault, and its wait for a daemon. No daemon saw all of that wait. */
+export function describeCause({ cause, daemonWaitMs: downtimeMs }: Outage, format?: (ms: number) => string): string {
+  const wait = `, and ${formatDowntime({ downtimeMs, isLowerBound: true }, format)} of waiting for a daemon`;
+  return describeFault(cause) + (downtimeMs === 0 ? '' : wait);
 }
 
 export const incidentLimits = {
   count: 50,
   details: 20,
+  /** An incident is over once the cluster has been healthy for this long. */
+  settleMs: 1_000,
   /** Of all recordings, and of one. The latter keeps a write well below etcd's request limit of 1.5 MiB. */
   totalBytes: 4 * 1024 ** 2,
   recordingBytes: 512 * 1024,

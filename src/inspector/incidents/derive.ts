@@ -2,10 +2,10 @@
 import type { Seq } from '#inspector/feed-format.ts';
 import { taskIdsIn } from '../../domain/containers/container-labels.ts';
 import { withFailovers, type Failover } from '../../domain/monitoring/failovers.ts';
-import { daemonStopped, endsDuring, type Fault, type Outage } from '../../domain/monitoring/incidents.ts';
+import { daemonStopped, downtimeOf, endsDuring, type Fault, type Outage } from '../../domain/monitoring/incidents.ts';
 import { DowntimeMeter } from '../downtime.ts';
 import { jupyterExited, quote, rankOf } from '../failovers/tracker.ts';
-import { gapCodes, routeIn, type ClusterFacts } from '../facts.ts';
+import { gapCodes, routeIn } from '../facts.ts';
 import { hasDaemon, isHealthy, isHeard } from '../health.ts';
 import { routeStateOf, type Observation, type Trace } from './trace.ts';
 
@@ -32,7 +32,7 @@ export const injectedCode = 'fault';
 /** The events that report the end of a container. Several of them about one container are one fault. */
 const lossCodes: readonly unknown[] = ['container.evicting', 'container.lost', 'leader.died', 'container.unreachable'];
 const conditionCodes: readonly unknown[] = ['storage.unavailable', 'mesos.disconnected', 'disk.filled'];
-const isRecoveryCode = (code: unknown): boolean => code === 'quorum.forced' || code === 'quorum.recovered';
+export const isRecoveryCode = (code: unknown): boolean => code === 'quorum.forced' || code === 'quorum.recovered';
 /** A failed job or backup, or a mistyped password, may coincide with an incident, but never causes one. */
 const userCodes = /^(job|backup|login|user)\./;
 /** Gateways are probed once a second, so a smaller difference from a failover's downtime is not another outage. */
@@ -41,11 +41,8 @@ const probeToleranceMs = 1_000;
 export function deriveIncident(trace: Trace, nowMs: number): DerivedIncident {
   const states = trace.slice(1).filter(({ line }) => line === undefined);
   const first = trace.find(({ line }, index) => index > 0 && (line === undefined || line.isFault === true || isGap(line))) ?? trace[0];
-  const failovers = withFailovers(
-    [],
-    states.flatMap(({ facts: { failover } }) => (isNew(failover, trace[0].facts, first.atMs) ? failover : [])),
-    Infinity,
-  );
+  const isNew = (each: Failover): boolean => each.epoch !== trace[0].facts.failover?.epoch && endsDuring(each, first.atMs, null);
+  const failovers = withFailovers([], states.flatMap(({ facts }) => facts.failover ?? []).filter(isNew), Infinity);
   const reported = faultsIn(trace);
   const outages = outagesIn(trace, failovers, reported, nowMs);
   const faults = [...new Set([...reported, ...outages.map(({ cause }) => cause)])].toSorted((a, b) => a.atMs - b.atMs);
@@ -58,14 +55,11 @@ export function deriveIncident(trace: Trace, nowMs: number): DerivedIncident {
     faults: faults.length > 0 ? faults : [symptomAt(trace, states[0] ?? first)],
     failovers,
     outages,
-    downtimeMs: outages.reduce((sum, { downtimeMs }) => sum + downtimeMs, 0),
+    downtimeMs: downtimeOf(outages),
   };
 }
 
 export const isGap = (line: Observation['line']): boolean => line?.code === gapCodes.takeover || line?.code === gapCodes.omitted;
-
-const isNew = (failover: Failover | undefined, before: ClusterFacts, startMs: number): failover is Failover =>
-  failover !== undefined && failover.epoch !== before.failover?.epoch && endsDuring(failover, startMs, null);
 
 /** Copies the hostnames and agents of a sentence's containers, because the facts will not keep them. */
 function faultOf(trace: Trace, { seq, atMs, facts, line }: Observation, text: string, code: string | null): SeenFault {
@@ -151,21 +145,23 @@ function outagesIn(trace: Trace, failovers: readonly Failover[], faults: readonl
   );
   const waitOf = (period: Period): number => unattended.reduce((sum, absence) => sum + Math.max(0, overlapOf(absence, period)), 0);
 
-  let periods = failovers.map((failover): { period: Period; failover?: Failover } => ({ period: periodOf(failover), failover }));
+  let periods = failovers.map((failover): { period: Period; failover?: Failover | undefined } => ({
+    period: periodOf(failover),
+    failover,
+  }));
+  const isPartlySeen = (period: Period, failover?: Failover): boolean => waitOf(period) > 0 || failover?.isLowerBound === true;
   for (const period of probed) {
     const within = failovers.filter((failover) => overlapOf(period, periodOf(failover)) >= 0);
     // A daemon that took over has seen only a part of the outage, so its measurement is no better than the probes.
-    const isExact = within.length > 0 && waitOf(period) === 0 && !within.some(({ isLowerBound }) => isLowerBound);
-    const measuredMs = within.reduce((sum, { downtimeMs }) => sum + downtimeMs, 0);
-    if (period[1] - period[0] <= measuredMs + (isExact ? probeToleranceMs : 0)) continue;
-    const others = periods.filter(({ failover }) => failover === undefined || !within.includes(failover));
-    periods = [...others, { period, ...(within[0] && { failover: within[0] }) }];
+    const isExact = within.length > 0 && !within.some((failover) => isPartlySeen(period, failover));
+    if (period[1] - period[0] > downtimeOf(within) + (isExact ? probeToleranceMs : 0))
+      periods = [...periods.filter(({ failover }) => !within.some((each) => each === failover)), { period, failover: within[0] }];
   }
   periods.sort((a, b) => a.period[0] - b.period[0]);
-
   return periods.map(({ period, failover }, index) => ({
     startMs: period[0],
     downtimeMs: Math.round(period[1] - period[0]),
+    isLowerBound: isPartlySeen(period, failover),
     cause: causeOf(trace, faults, period, periods[index - 1]?.period[0] ?? -Infinity, failover),
     daemonWaitMs: Math.round(waitOf(period)),
   }));
@@ -191,7 +187,8 @@ function causeOf(trace: Trace, faults: readonly SeenFault[], [startMs, endMs]: P
   const isRecovery = trace.some(({ line, atMs }) => isRecoveryCode(line?.code) && atMs >= sinceMs && atMs <= endMs);
   const lastLoss = faults.findLast(({ code, atMs }) => (code === injectedCode || lossCodes.includes(code)) && atMs <= startMs);
   if (isRecovery && lastLoss !== undefined) return lastLoss;
-  if (failover === undefined) return symptomAt(trace, trace.find((each) => each.atMs >= startMs && isRefusing(each)) ?? state, sinceMs);
+  const refusal = trace.find(({ atMs, facts }) => atMs >= startMs && routeStateOf(facts).isRefusing);
+  if (failover === undefined) return symptomAt(trace, refusal ?? state, sinceMs);
   const report = trace.findLast(({ line, atMs }) => line?.code === causeCode && atMs <= endMs);
   const sentence = causeCode === null && isClosedUnderLeader(trace, host, [startMs, endMs]) ? jupyterExited : failover.cause;
   return faultOf(trace, report ?? state, sentence, causeCode);
@@ -205,5 +202,3 @@ function isClosedUnderLeader(trace: Trace, host: string, [startMs, endMs]: Perio
     return atMs >= startMs && container === host && isServed && routeIn(facts).container === null && facts.leader?.taskId === host;
   });
 }
-
-const isRefusing = ({ facts }: Observation): boolean => routeStateOf(facts).isRefusing;

@@ -1,6 +1,7 @@
 /** Divides the page's feed into incidents. One lasts from when a healthy cluster becomes unhealthy until it is healthy again. */
 import type { Seq } from '#inspector/feed-format.ts';
 import type { Store } from '#inspector/web/model/store.ts';
+import { incidentLimits } from '../../domain/monitoring/incidents.ts';
 import { isHealthy } from '../health.ts';
 import { deriveIncident, isGap, type DerivedIncident } from '../incidents/derive.ts';
 import { extend, leadUp, type Observation, type Trace } from '../incidents/trace.ts';
@@ -23,16 +24,18 @@ interface Period {
   readonly endMs: number;
 }
 
+type Counts = { failures: number; lag: number };
+
 class IncidentReader {
   closed: readonly Incident[] = [];
   readonly faults: Period[] = [];
   readonly gaps: Period[] = [];
   /** `null` until the cluster has been healthy, because its start is not an incident. */
   trace: Trace | null = null;
-  open: { failures: number; lag: number } | null = null;
+  open: Counts | null = null;
+  /** What the latest closed incident was derived from. */
+  latest: { readonly trace: Trace; readonly open: Counts; readonly endMs: number } | null = null;
   #next = 0;
-  /** Reopens the latest closed incident. */
-  #reopen = (): void => {};
 
   read(store: Store): this {
     const { entries } = store;
@@ -63,19 +66,21 @@ class IncidentReader {
   #take(next: Observation): void {
     const { seq, atMs, facts, line } = next;
     const isWell = line === undefined && isHealthy(facts);
+    const isUnwell = isGap(line) || (line === undefined && !isWell);
     if (this.trace === null && !isWell && !isGap(line)) return;
-    // Facts that are not batched report a failover just after its route has opened, which may have ended the incident.
-    const isLate = this.closed.at(-1)?.endMs === atMs && facts.failover?.epoch !== this.trace?.[0].facts.failover?.epoch;
-    if (isWell && isLate && this.open === null) this.#reopen();
-    this.trace = (this.open === null ? leadUp : extend)(this.trace ?? [{ seq, atMs, facts }], next);
-    if (isGap(line) || (line === undefined && !isWell)) this.open ??= { failures: 0, lag: 0 };
+    const { latest } = this;
+    const [before, ...lines] = this.trace ?? [{ seq, atMs, facts }];
+    // As in the archive, a moment of health does not end an incident. The facts may also report its failover only afterwards.
+    const isNews = isUnwell || facts.failover?.epoch !== before.facts.failover?.epoch;
+    if (this.open === null && isNews && latest !== null && atMs - latest.endMs < incidentLimits.settleMs)
+      [this.closed, this.trace, this.open] = [this.closed.slice(0, -1), [...latest.trace, ...lines], latest.open];
+    this.trace = (this.open === null ? leadUp : extend)(this.trace ?? [before], next);
+    if (isUnwell) this.open ??= { failures: 0, lag: 0 };
     if (this.open === null) return;
     this.open.lag = Math.max(this.open.lag, ...Object.values(facts.containers).map(({ etcd }) => etcd.lag ?? 0));
     if (!isWell) return;
-    const { closed, trace, open } = this;
-    this.#reopen = () => void Object.assign(this, { closed, trace, open });
-    this.closed = [...closed, ...this.current(atMs)];
-    [this.trace, this.open] = [[next], null];
+    this.latest = { trace: this.trace, open: this.open, endMs: atMs };
+    [this.closed, this.trace, this.open] = [[...this.closed, ...this.current(atMs)], [next], null];
   }
 }
 
@@ -92,7 +97,7 @@ export function inheritIncidents(store: Store, previous: Store): void {
   const firstMs = incidentsOf(previous)[0]?.startMs;
   if (firstMs === undefined) return;
   reader.closed = [...reader.closed.filter(({ endMs }) => (endMs ?? Infinity) <= firstMs), ...known.closed];
-  [reader.trace, reader.open] = [known.trace, known.open];
+  [reader.trace, reader.open, reader.latest] = [known.trace, known.open, known.latest];
 }
 
 /** Returns the injected faults that have a duration, oldest first. */

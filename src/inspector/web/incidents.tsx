@@ -3,14 +3,13 @@ import { Fragment, memo, useState } from 'react';
 import type { Place } from '#inspector/web/model/place.ts';
 import { earliestMsOf, incidentsOf, isRetained, type Incident } from './incidents.ts';
 import type { Milestone } from './milestones.ts';
-import { sayFaults, sayNamed, sayOutage } from './names.ts';
+import { sayDowntime, sayNamed } from './names.ts';
 import { openIncident } from './open-incident.ts';
 import { useStoredIncidents } from './stored-incidents.ts';
-import { sayDowntime } from './walkthrough.ts';
-import { WatchButton, watchLabel } from './watch.tsx';
+import { Outages, WatchButton, watchLabel } from './watch.tsx';
 import { Waterfall } from './waterfall.tsx';
 import { keyOfFailover } from '../../domain/monitoring/failovers.ts';
-import { detailsOf, type Incident as StoredIncident } from '../../domain/monitoring/incidents.ts';
+import { describeFaults, detailsOf, type Incident as StoredIncident } from '../../domain/monitoring/incidents.ts';
 import { linkToStored, storedId } from '#inspector/web/stored.ts';
 import { sayCount, sayDuration, sayTime } from '#inspector/web/model/say.ts';
 import { storyOf } from '#inspector/web/model/story-lines.ts';
@@ -150,18 +149,6 @@ function Spark({
   );
 }
 
-/** Says which fault caused which downtime, unless there is only one of each. */
-function Outages({ faults, outages }: ReturnType<typeof detailsOf>) {
-  if (faults.length === 1 && outages.length <= 1) return null;
-  return (
-    <ul className="outages">
-      {outages.map((outage) => (
-        <li key={outage.startMs}>Down for {sayOutage(outage)}</li>
-      ))}
-    </ul>
-  );
-}
-
 /** An incident that is not in the page's feed. Its link opens its recording. */
 function StoredRow({ incident }: { readonly incident: StoredIncident }) {
   const { id, startMs, endMs, outcome, downtimeMs, recordingBytes } = incident;
@@ -170,10 +157,10 @@ function StoredRow({ incident }: { readonly incident: StoredIncident }) {
     <tr>
       <td>{id}</td>
       <td>{sayWhen(startMs)}</td>
-      <td className={downtimeMs > 0 ? 'bad' : ''}>{downtimeMs === 0 ? '–' : sayDuration(downtimeMs)}</td>
+      <td className={downtimeMs > 0 ? 'bad' : ''}>{downtimeMs === 0 ? '–' : sayDowntime({ downtimeMs, ...details })}</td>
       <td>{outcome === 'recovered' ? sayDuration(endMs - startMs) : outcome === 'ongoing' ? outcome : 'not before the cluster stopped'}</td>
       <td className="wide-cell">
-        <span className="cause">{sayFaults(details.faults)}</span>{' '}
+        <span className="cause">{describeFaults(details.faults)}</span>{' '}
         {recordingBytes === 0 ? (
           <span className="quiet">(no recording)</span>
         ) : (
@@ -215,7 +202,7 @@ function Row({ id, incident, moment, isOpen }: RowProps) {
       <td>{endMs === null ? `${sayDuration(durationMs(incident, store.atMs))}, ongoing` : sayDuration(endMs - startMs)}</td>
       <td className="wide-cell">
         <button type="button" className="inline cause" aria-expanded={isOpen} onClick={toggle}>
-          <Mark tone={endMs === null ? 'bad' : 'plain'} size={10} /> {sayFaults(faults)}
+          <Mark tone={endMs === null ? 'bad' : 'plain'} size={10} /> {describeFaults(faults)}
         </button>
         <Outages {...incident} />
         <ol className="steps">

@@ -5,8 +5,9 @@ import { routeIn, type ClusterFacts } from '../facts.ts';
 import { labIn } from '../lab-facts.ts';
 import { clusterAt } from './cluster-at.ts';
 import { labelOf } from './containers.ts';
+import { describeFaults } from '../../domain/monitoring/incidents.ts';
 import { faultsOf, gapsOf, incidentsOf } from './incidents.ts';
-import { sayFaults, sayNamed } from './names.ts';
+import { sayNamed } from './names.ts';
 import { toneOfNode } from './node-tone.ts';
 
 /** Returns the timeline's lanes. A lab has a lane for each node, and other programs one for each root machine. */
@@ -32,7 +33,7 @@ export function lanesOf(store: Store): readonly Lane[] {
   return [
     {
       name: 'Incidents',
-      spans: incidentsOf(store).map(({ faults, startMs, endMs }) => ({ startMs, endMs, tone: 'bad', word: sayFaults(faults) })),
+      spans: incidentsOf(store).map(({ faults, startMs, endMs }) => ({ startMs, endMs, tone: 'bad', word: describeFaults(faults) })),
     },
     ...(faultsOf(store).length > 0 ? [{ name: 'Faults', spans: faultSpans(store) }] : []),
     ...(gapsOf(store).length > 0 ? [{ name: 'Gaps', spans: gapSpans(store) }] : []),

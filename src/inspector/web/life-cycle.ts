@@ -57,7 +57,9 @@ export interface Passage<Name extends string = string> {
   endMs: number | null;
 }
 
-export interface ContainerPassage extends Passage<Stage>, Pick<ContainerContext, 'taskId' | 'agentId' | 'why' | 'cause'> {
+export interface ContainerPassage extends Passage<Stage>, Pick<ContainerContext, 'taskId' | 'agentId' | 'why'> {
+  /** Only a playback knows of `recovery`. */
+  readonly cause: ContainerContext['cause'] | 'recovery';
   /** The path of the state with which it began. */
   readonly path: string;
   /** The actor of the container's slot. */

@@ -2,8 +2,9 @@
 import type { DecisionEvent } from '#inspector/feed-format.ts';
 import { sayDuration } from '#inspector/web/model/say.ts';
 import type { Store } from '#inspector/web/model/store.ts';
-import { containerLabel, taskIdsIn, withContainerLabels } from '../../domain/containers/container-labels.ts';
-import type { Fault, Outage } from '../../domain/monitoring/incidents.ts';
+import { containerLabel, withContainerLabels } from '../../domain/containers/container-labels.ts';
+import { formatDowntime } from '../../domain/monitoring/failovers.ts';
+import { describeCause, type Outage } from '../../domain/monitoring/incidents.ts';
 import { clusterAt } from './cluster-at.ts';
 import { labelOf } from './containers.ts';
 
@@ -48,22 +49,14 @@ export function withoutIds(store: Store, position: number, text: string): string
     );
 }
 
-/** A fault, with each container under the hostname that it had then, and its agent. It needs no event that the page may have dropped. */
-export function sayFault({ sentence, hostnames, agents }: Fault): string {
-  const [subject = ''] = taskIdsIn(sentence);
-  const hostname = sentence.startsWith(`${subject} `) ? hostnames[subject] : undefined;
-  const role = hostname === undefined ? '' : `the ${hostname.endsWith('-0') ? 'leader' : 'follower'} `;
-  const placed = Object.entries(agents).reduce(
-    (text, [taskId, agent]) => text.replaceAll(RegExp(`${taskId}\\b`, 'g'), () => `${hostnames[taskId] ?? 'a new container'} (${agent})`),
-    sentence,
-  );
-  return role + withContainerLabels(placed, hostnames);
+export const sayDowntime = ({ downtimeMs, outages }: { readonly downtimeMs: number; readonly outages: readonly Outage[] }): string =>
+  formatDowntime({ downtimeMs, isLowerBound: outages.some(({ isLowerBound }) => isLowerBound) }, sayDuration);
+
+/** Omits Mesos' reason for a loss, which the list of faults gives. */
+export function sayOutage({ cause, ...outage }: Outage): string {
+  const sentence = cause.code === 'container.lost' ? cause.sentence.replace(/: .*/, '') : cause.sentence;
+  return `${formatDowntime(outage, sayDuration)}: ${describeCause({ ...outage, cause: { ...cause, sentence } }, sayDuration)}`;
 }
-
-export const sayFaults = (faults: readonly Fault[]): string => faults.map(sayFault).join('; ');
-
-export const sayOutage = ({ downtimeMs, cause, daemonWaitMs }: Outage): string =>
-  `${sayDuration(downtimeMs)}: ${sayFault(cause)}${daemonWaitMs === 0 ? '' : `, and ${sayDuration(daemonWaitMs)} of waiting for a daemon`}`;
 
 const sentences = new WeakMap<object, string>();
 const slotActors = /(?<![\w-])container-\d+\b/g;

@@ -1,16 +1,16 @@
 /** Turns an incident into about ten steps. Each is a moment of the feed, with one sentence. */
 import type { DecisionEvent } from '#inspector/feed-format.ts';
-import { sayDuration } from '#inspector/web/model/say.ts';
 import type { Store } from '#inspector/web/model/store.ts';
 import { storyOf } from '#inspector/web/model/story-lines.ts';
-import type { EventCode } from '../../domain/events/catalog.ts';
+import { taskIdsIn } from '../../domain/containers/container-labels.ts';
+import { describeFault } from '../../domain/monitoring/incidents.ts';
 import type { ClusterFacts } from '../facts.ts';
-import { injectedCode } from '../incidents/derive.ts';
+import { injectedCode, isRecoveryCode, type SeenFault } from '../incidents/derive.ts';
 import { clusterAt } from './cluster-at.ts';
 import { troublesIn } from './headline.ts';
 import { gapsOf, isRetained, positionBefore, type Incident } from './incidents.ts';
 import { failoverPassagesOf, passagesOf, stages, type ContainerPassage, type FailoverStage, type Passage } from './life-cycle.ts';
-import { sayFault, sayNamed, withoutIds } from './names.ts';
+import { sayDowntime, sayNamed, withoutIds } from './names.ts';
 
 export interface WalkStep {
   readonly position: number;
@@ -55,11 +55,9 @@ interface Range {
   readonly lines: readonly { readonly position: number; readonly line: DecisionEvent }[];
 }
 
+const byRecovery = { cause: 'recovery', why: 'its own recovery of etcd has left this member out' } as const;
 const roles = ['Leader', 'Old leader', 'Interim leader', 'New leader', 'Follower', 'New container'];
 const between = (fromMs: number, toMs: number | null | undefined): number | null => (toMs == null ? null : toMs - fromMs);
-
-export const sayDowntime = ({ downtimeMs, failovers }: Incident): string =>
-  (failovers.some(({ isLowerBound }) => isLowerBound) ? 'at least ' : '') + sayDuration(downtimeMs);
 
 /** Returns `null` if the feed no longer has the incident's beginning. */
 export function walkthroughOf(store: Store, incident: Incident): Walkthrough | null {
@@ -79,7 +77,7 @@ export function walkthroughOf(store: Store, incident: Incident): Walkthrough | n
     ...participants.flatMap((each) => containerSteps(range, each)),
     ...failoverSteps(range, failover),
     ...troubleSteps(range, failover.length > 1),
-    ...lines.flatMap(({ position, line }) => (recoveryCodes.includes(line.code) ? stepOfLine(store, position, line) : [])),
+    ...lines.flatMap(({ position, line }) => (isRecovery(line) ? stepOfLine(store, position, line) : [])),
   ].toSorted((a, b) => a.position - b.position);
   const leader = leaderIn(after) ?? 'no container';
   const uptime = gapsOf(store).length === 0 ? 'Jupyter kept serving' : 'no downtime was recorded';
@@ -87,9 +85,10 @@ export function walkthroughOf(store: Store, incident: Incident): Walkthrough | n
   const downtime = incident.downtimeMs === 0 ? uptime : `Jupyter was down for ${sayDowntime(incident)}${times}`;
   const first = `At first, ${leaderIn(before) ?? 'no container'} leads etcd and hosts Jupyter.`;
   const last = `The cluster is healthy again: ${leader} leads, and ${downtime}.`;
-  // A retry repeats its sentence, but so does the next failover.
-  const roundOf = ({ position }: WalkStep): number =>
-    failover.filter((each) => each.stage === 'Serving again' && each.position < position).length;
+  // A retry repeats its sentence, but so does the next failover, and the next repair after a moment of health.
+  const roundOf = ({ position, atMs }: WalkStep): number =>
+    failover.filter((each) => each.stage === 'Serving again' && each.position < position).length +
+    incident.steps.filter((each) => each.what === 'whole' && each.atMs < atMs).length;
   const isNoRetry = (step: WalkStep): boolean =>
     all.find((other) => other.sentence === step.sentence && roundOf(other) === roundOf(step)) === step;
   const steps = [
@@ -127,12 +126,17 @@ function leaderIn(facts: ClusterFacts): string | undefined {
   return leader && nameIn(facts, leader.taskId, leader.agentId);
 }
 
-function participantsOf({ store, from, until, before, after }: Range): Participant[] {
+function participantsOf({ store, from, until, before, after, lines }: Range): Participant[] {
   const [oldLeader, newLeader = oldLeader] = [before.leader?.taskId, after.leader?.taskId];
   const slots = Array.from({ length: Math.max(before.size, after.size) }, (_, slot) => slot);
+  // Regent replaces the members that its own recovery has left out. They have not failed.
+  const recoveredAt = lines.find(({ line }) => isRecoveryCode(line.code))?.position ?? Infinity;
+  const leftOut = lines.flatMap(({ position, line }) =>
+    position > recoveredAt && line.code === 'member.replacing' ? taskIdsIn(line.sentence) : [],
+  );
   const byTask = Map.groupBy(
     slots.flatMap((slot) => {
-      const all = passagesOf(store, slot, until);
+      const all = passagesOf(store, slot, until).map((each) => (leftOut.includes(each.taskId) ? { ...each, ...byRecovery } : each));
       return all.filter((_, index) => (all[index + 1]?.position ?? Infinity) > from);
     }),
     ({ taskId }) => taskId,
@@ -155,7 +159,7 @@ function participantsOf({ store, from, until, before, after }: Range): Participa
     .toSorted((a, b) => roles.indexOf(a.role) - roles.indexOf(b.role));
 }
 
-function containerSteps({ store, incident, from, before, after }: Range, { taskId, passages }: Participant): WalkStep[] {
+function containerSteps({ store, incident, from, before, after }: Range, { taskId, role, passages }: Participant): WalkStep[] {
   return passages.flatMap(({ stage, path, position, atMs, endMs, why, cause, agentId }, index): WalkStep[] => {
     const isNew = stages.indexOf(stage) < stages.indexOf('Follower');
     const name = nameIn(isNew ? before : factsBefore(store, position, stage === 'Leader' ? taskId : null, before), taskId, agentId, after);
@@ -176,11 +180,13 @@ function containerSteps({ store, incident, from, before, after }: Range, { taskI
       return step(`etcd elects ${name} as its leader, which takes the hostname ${before.name}-0.`, atMs - sinceMs, true);
     }
     if (stage !== 'Lost') return [];
+    // Its successor may already have the same hostname, and the same agent.
+    const gone = /^(Old|Interim) leader$/.test(role) ? `the ${role.toLowerCase()} ${name}` : name;
     if (path === 'lost' && cause === 'failure')
-      return step(`Mesos reports that ${name} has died, so Regent asks for a replacement.`, between(atMs, passages[index + 1]?.endMs));
+      return step(`Mesos reports that ${gone} has died, so Regent asks for a replacement.`, between(atMs, passages[index + 1]?.endMs));
     if (path.startsWith('unreachable')) return step(`Mesos cannot reach ${name}.`);
     const reason = withoutIds(store, position, sayNamed(store, { seq: store.entries.at(position)?.seq ?? 0, sentence: why }));
-    return step(`Regent ${cause === 'failure' ? 'evicts' : 'stops'} ${name}: ${reason}.`);
+    return step(`Regent ${cause === 'failure' ? 'evicts' : 'stops'} ${gone}: ${reason}.`);
   });
 }
 
@@ -219,7 +225,7 @@ function troubleSteps({ store, from, until }: Range, hasFailover: boolean): Walk
   });
 }
 
-const recoveryCodes: readonly (string | undefined)[] = ['quorum.forced', 'quorum.recovered', 'etcd.all_members_lost'] satisfies EventCode[];
+const isRecovery = ({ code }: DecisionEvent): boolean => isRecoveryCode(code) || code === 'etcd.all_members_lost';
 
 /** Hostnames and etcd keep their case. */
 const asSentence = (text: string): string => `${text.replace(/^(?!etcd )[a-z](?=[a-z]* )/, (first) => first.toUpperCase())}.`;
@@ -228,25 +234,18 @@ function stepOfLine(store: Store, position: number, line: DecisionEvent): WalkSt
   return { position, atMs: line.atMs, sentence: asSentence(withoutIds(store, position, sayNamed(store, line))), tookMs: null };
 }
 
-/** Each injected fault and each reason for a switchover, or else the first fault, if it was logged before anything changed. */
+/** Each injected fault and each reason for a switchover, or else the first fault, if no other step reports it. */
 function triggerSteps({ store, incident, lines }: Range, others: readonly WalkStep[]): WalkStep[] {
-  const firstPosition = others[0]?.position ?? Infinity;
-  const faults = incident.faults.flatMap((fault) => {
-    if (fault.code !== injectedCode && fault.code !== 'leader.transferring') return [];
-    const sentence = asSentence((fault.code === injectedCode ? 'A fault is injected: ' : '') + sayFault(fault));
-    return { position: store.positionOf(fault.seq), atMs: fault.atMs, sentence };
-  });
-  const logged = lines
-    .filter(
-      ({ position, line }) =>
-        line.seq === incident.faults[0]?.seq && position < firstPosition && !/^container.(lost|evicting)$/.test(line.code ?? ''),
-    )
-    .map(({ position, line }) => stepOfLine(store, position, line));
+  const stepOf = (fault: SeenFault): WalkStep => {
+    const sentence = asSentence((fault.code === injectedCode ? 'A fault is injected: ' : '') + describeFault(fault));
+    return { position: store.positionOf(fault.seq), atMs: fault.atMs, sentence, tookMs: null };
+  };
+  const steps = incident.faults.filter(({ code }) => code === injectedCode || code === 'leader.transferring').map(stepOf);
+  const first = lines.find(({ line }) => line.seq === incident.faults[0]?.seq && !/^container.(lost|evicting)$/.test(line.code ?? ''));
+  if (steps.length === 0 && first !== undefined && first.position < (others[0]?.position ?? Infinity))
+    steps.push(stepOfLine(store, first.position, first.line));
   // A brief disturbance shows only in the facts.
-  const symptoms = incident.faults
-    .filter(() => others.length + logged.length === 0)
-    .map((fault) => ({ position: store.positionOf(fault.seq), atMs: fault.atMs, sentence: asSentence(sayFault(fault)) }));
-  return (faults.length > 0 ? faults : [...logged, ...symptoms]).map((step, index) => {
+  return (steps.length + others.length > 0 ? steps : incident.faults.map(stepOf)).map((step, index) => {
     // A killed daemon shows in the facts before its fault is logged.
     const effect = others.find(({ atMs, sentence }, k) =>
       index === 0

@@ -7,14 +7,15 @@ import { Back, Forth } from '#inspector/web/parts/icons.tsx';
 import { Empty } from '#inspector/web/parts/virtual.tsx';
 import { session } from '#inspector/web/session.ts';
 import { viewKeys } from '#inspector/web/view-keys.ts';
+import type { detailsOf } from '../../domain/monitoring/incidents.ts';
 import { ChartButton } from './chart-button.tsx';
 import { clusterAt } from './cluster-at.ts';
 import { incidentsOf, type Incident } from './incidents.ts';
 import { currentStage, failoverStages, stages, type Passage } from './life-cycle.ts';
-import { sayOutage } from './names.ts';
+import { sayDowntime, sayOutage } from './names.ts';
 import { watchIncident } from './open-incident.ts';
 import { Strip } from './strip.tsx';
-import { sayDowntime, walkthroughOf, type Walkthrough, type WalkStep } from './walkthrough.ts';
+import { walkthroughOf, type Walkthrough, type WalkStep } from './walkthrough.ts';
 
 export const watchLabel = (isFailover: boolean): string => `Watch this ${isFailover ? 'failover' : 'incident'}`;
 const isFailover = ({ steps }: Incident): boolean => steps.some(({ what }) => what === 'elected' || what === 'exposed');
@@ -24,6 +25,18 @@ export function WatchButton({ incident, isPrimary = false }: { readonly incident
     <button type="button" className={isPrimary ? 'button primary' : 'button'} onClick={() => watchIncident(incident)}>
       {watchLabel(isFailover(incident))}
     </button>
+  );
+}
+
+/** Says which fault caused which downtime, unless there is only one of each. */
+export function Outages({ faults, outages }: ReturnType<typeof detailsOf>) {
+  if (faults.length === 1 && outages.length <= 1) return null;
+  return (
+    <ul className="outages">
+      {outages.map((outage) => (
+        <li key={outage.startMs}>Down for {sayOutage(outage)}</li>
+      ))}
+    </ul>
   );
 }
 
@@ -88,7 +101,7 @@ function Player({ incident, walkthrough, moment }: PlayerProps) {
     current?.closest('ol')?.scrollTo({ top: current.offsetTop - 120 });
   }, [index]);
 
-  const { faults, failovers, outages } = incident;
+  const { failovers } = incident;
   const gone = participants.filter(({ passages }) => ['Lost', 'Replacing'].includes(passages.at(-1)?.stage ?? ''));
   const namesOf = (isFailure: boolean): string =>
     gone.flatMap(({ passages, lastName }) => ((passages.at(-1)?.cause === 'failure') === isFailure ? lastName : [])).join(', ');
@@ -126,7 +139,7 @@ function Player({ incident, walkthrough, moment }: PlayerProps) {
         <Rows incident={incident} walkthrough={walkthrough} moment={moment} />
       </section>
       <aside className="watch-side" aria-label="Steps and outcome">
-        <p className="quiet">Steps overlap. Each time counts from the incident’s start.</p>
+        <p className="quiet">Steps overlap. Times count from the start.</p>
         <ol className="watch-steps panel">
           {steps.map(({ position: at, sentence, atMs }, k) => (
             <li key={at}>
@@ -154,12 +167,7 @@ function Player({ incident, walkthrough, moment }: PlayerProps) {
           <dd>
             {incident.downtimeMs === 0 ? 'none measured' : sayDowntime(incident)}
             {unnoticedMs > 0 && <span className="quiet">, plus at most {sayDuration(unnoticedMs)} until it was noticed</span>}
-            {(faults.length > 1 || outages.length > 1) &&
-              outages.map((outage) => (
-                <p key={outage.startMs} className="quiet">
-                  {sayOutage(outage)}
-                </p>
-              ))}
+            <Outages {...incident} />
           </dd>
         </dl>
       </aside>

@@ -1,4 +1,5 @@
 import { fencingDelayMs } from '../../domain/jupyter/serving-lease.ts';
+import { incidentLimits } from '../../domain/monitoring/incidents.ts';
 
 /** The timeouts, intervals and retry counts of all statecharts. The unit is in the name; a name without one is a count. */
 export const limits = {
@@ -252,7 +253,7 @@ export const limits = {
   trialResubscriptions: 4,
 
   /** An incident ends once the cluster has been healthy for this long. */
-  incidentSettleMs: 1_000,
+  incidentSettleMs: incidentLimits.settleMs,
 
   /** Interval between checks for something to notify. */
   notifyEveryMs: 2_000,

@@ -70,7 +70,9 @@ test('a nearly full notebook folder is reported', async () => {
 
 test('a lost quorum and its recovery are reported', async () => {
   await succeeds(docker('kill', ...(await members()).slice(0, 2).map(idOf)));
-  assert.equal((await received('quorum.lost')).event.advice, `Run \`./regent status --name ${name}\`.`);
+  const { advice, detail = '' } = (await received('quorum.lost')).event;
+  assert.equal(advice, `Run \`./regent status --name ${name}\`.`);
+  assert.match(detail, RegExp(`the leader ${name}-0 \\(agent\\d\\) is lost`));
   await regent('recover', '--yes');
   await received('quorum.recovered');
 });

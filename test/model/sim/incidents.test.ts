@@ -263,6 +263,8 @@ test('the cause of a takeover says whether the previous daemon was asked to stop
     (await site.daemon.library.list()).map(({ cause }) => cause.replace('the active daemon stopped ', '')),
     ['unexpectedly', 'for a planned restart', 'unexpectedly'],
   );
+  for (const { id, cause } of await site.daemon.library.list())
+    assert.equal(incidentsOf(await replay(site, id))[0]?.faults[0]?.sentence, cause, 'the replay says the same');
 });
 
 test('if no probe shows when the daemon stopped, the gap reaches back to its last stored state', async () => {

@@ -28,7 +28,10 @@ async function printed(json: boolean, incidents: readonly Incident[] = [], shown
 }
 
 test("history prints the inspector's labels, and its JSON keeps the task ids", async () => {
-  assert.match(await printed(false), /lab-0 \(s0-i1\) on agent1 +lab-0 \(s2-i3\) +250 ms +lab-0 \(s0-i1\) is lost: .* 7c9e6679 exited/);
+  assert.match(
+    await printed(false),
+    /lab-0 \(s0-i1\) on agent1 +lab-0 \(s2-i3\) +250 ms +the leader lab-0 \(s0-i1\) is lost: .* 7c9e6679 exited/,
+  );
   assert.partialDeepStrictEqual(JSON.parse(await printed(true)), { failovers: [failover] });
 });
 
@@ -54,20 +57,21 @@ test('the cause of a takeover does not rule out a planned restart, and a stored 
 });
 
 test("history adds a row for the faults of an incident that are not its failover's cause", async () => {
-  const fault = (sentence: string) => ({ atMs: 0, code: null, sentence, hostnames: { 'lab-s1-g104-i1': 'lab-1' }, agents: {} });
-  const outages = [{ startMs: 0, downtimeMs: 250, cause: fault(failover.cause), daemonWaitMs: 200 }];
+  const hostnames = { 'lab-s0-g104-i1': 'lab-0', 'lab-s1-g104-i1': 'lab-1' };
+  const fault = (sentence: string) => ({ atMs: 0, code: null, sentence, hostnames, agents: {} });
+  const outage = { startMs: 0, downtimeMs: 250, isLowerBound: false, cause: fault(failover.cause), daemonWaitMs: 0 };
   const faults = [daemonStopped(false), 'lab-s1-g104-i1 is lost', failover.cause].map(fault);
   assert.match(
-    await printed(false, [{ ...entry, faults, outages }]),
-    / 1 +failover .*\n.* 1 +takeover +- +- +- +the active daemon stopped unexpectedly; lab-1 \(s1-i1\) is lost; Jupyter waited at least 200 ms for a daemon\n/,
+    await printed(false, [{ ...entry, faults, outages: [{ ...outage, isLowerBound: true, daemonWaitMs: 200 }] }]),
+    / 1 +failover .* at least 250 ms .* exited, and at least 200 ms of waiting for a daemon\n.* 1 +takeover +- +- +- +the active daemon stopped unexpectedly; the follower lab-1 \(s1-i1\) is lost\n/,
   );
-  for (const only of [entry, { ...entry, faults: faults.slice(2), outages }])
+  for (const only of [entry, { ...entry, faults: faults.slice(2), outages: [outage] }])
     assert.equal(await printed(false, [only]), await printed(false));
 });
 
-test('a failover that no event explains has the cause of its outage', async () => {
+test('a failover has the cause and the downtime of its outage', async () => {
   const cause = { atMs: 0, code: null, sentence: 'Jupyter exited', hostnames: {}, agents: {} };
-  const incident = { ...entry, faults: [cause], outages: [{ startMs: 0, downtimeMs: 250, cause, daemonWaitMs: 0 }] };
+  const incident = { ...entry, faults: [cause], outages: [{ startMs: 0, downtimeMs: 2_500, isLowerBound: false, cause, daemonWaitMs: 0 }] };
   const text = await printed(false, [incident], { ...failover, cause: 'etcd elected another leader', causeCode: null });
-  assert.match(text, /CAUSE\n.* failover .* Jupyter exited\n$/);
+  assert.match(text, /CAUSE\n.* failover .* 2\.5 s +Jupyter exited\n$/);
 });

@@ -4,8 +4,9 @@ import { test } from 'node:test';
 import { LiveWorld } from '../../../../src/sim/demo/live-world.ts';
 import { find } from '#inspector/web/model/find.ts';
 import type { ClusterFacts } from '../../../../src/inspector/facts.ts';
+import { describeFaults } from '../../../../src/domain/monitoring/incidents.ts';
 import { incidentsOf } from '../../../../src/inspector/web/incidents.ts';
-import { sayActorAt, sayFaults, sayNamed } from '../../../../src/inspector/web/names.ts';
+import { sayActorAt, sayNamed } from '../../../../src/inspector/web/names.ts';
 import { sayTime } from '#inspector/web/model/say.ts';
 import { Store } from '#inspector/web/model/store.ts';
 
@@ -102,7 +103,7 @@ test('a leader whose loss is reported after the election keeps its name and role
     9_000: factsOf('new lab-1 lab-0', 2, 3, 2),
   });
   const [{ faults, downtimeMs } = assert.fail()] = incidentsOf(store);
-  assert.deepEqual([sayFaults(faults), downtimeMs], ['the leader lab-0 (s0-i1) is lost: TASK_FAILED', 600]);
+  assert.deepEqual([describeFaults(faults), downtimeMs], ['the leader lab-0 (s0-i1) is lost: TASK_FAILED', 600]);
   assert.equal(sayNamed(store, { seq: 5, sentence: 'lab-s0-g1-i1, lab-s2-g1-i1' }), 'lab-0 (s0-i1), lab-0 (s2-i1)');
 });
 
@@ -116,10 +117,26 @@ test('a lost follower, or a leader that misses a poll, causes no downtime', () =
     9_000: factsOf('lab-0 lab-1 new', 0, 1, 0),
   });
   assert.deepEqual(
-    incidentsOf(store).map(({ faults, downtimeMs }) => [sayFaults(faults), downtimeMs]),
+    incidentsOf(store).map(({ faults, downtimeMs }) => [describeFaults(faults), downtimeMs]),
     [
       ['etcd in lab-0 is unresponsive', 0],
       ['the follower lab-2 (s2-i1) is lost: TASK_FAILED', 0],
     ],
   );
+});
+
+test('less than a second of health does not end an incident, as in the archive', () => {
+  const lossesAt = (secondMs: number): readonly number[] => {
+    const store = storeOf({
+      1_000: factsOf('lab-0 lab-1 lab-2', 0, 1, 0),
+      2_000: factsOf('lab-0 lab-1 lab-2!', 0, 1, 0),
+      2_100: 'lab-s2-g1-i1 is lost: TASK_FAILED',
+      5_000: factsOf('lab-0 lab-1 new', 0, 1, 0),
+      [secondMs - 50]: 'lab-s1-g1-i1 is lost: TASK_FAILED',
+      [secondMs]: factsOf('lab-0 lab-1! new', 0, 1, 0),
+      9_000: factsOf('lab-0 lab-1 new', 0, 1, 0),
+    });
+    return incidentsOf(store).map(({ faults }) => faults.length);
+  };
+  assert.deepEqual([5_900, 6_100].map(lossesAt), [[2], [1, 1]]);
 });

@@ -4,12 +4,13 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Store } from '#inspector/web/model/store.ts';
 import { LiveWorld } from '../../../../src/sim/demo/live-world.ts';
+import { describeFaults } from '../../../../src/domain/monitoring/incidents.ts';
 import { incidentsOf, inheritIncidents, isRetained } from '../../../../src/inspector/web/incidents.ts';
-import { sayFaults, sayOutage } from '../../../../src/inspector/web/names.ts';
+import { sayOutage } from '../../../../src/inspector/web/names.ts';
 import { walkthroughOf } from '../../../../src/inspector/web/walkthrough.ts';
 import { followedStore } from '../../../support/shown-recording.ts';
 
-/** @param script names of faults, and pauses in milliseconds */
+/** @param script names of faults, pauses in milliseconds, and `healthy` to wait for that */
 async function run(size: number, ...script: readonly (string | number)[]) {
   const demo = new LiveWorld({ name: 'demo', seed: 21, size, speed: 0 });
   const [store, observed] = [followedStore(demo.feed), followedStore(demo.feed, { hasFaults: false })];
@@ -20,6 +21,7 @@ async function run(size: number, ...script: readonly (string | number)[]) {
     await demo.pass(15_000);
     for (const step of script) {
       if (typeof step === 'number') await demo.pass(step);
+      else if (step === 'healthy') while (incidentsOf(store)[0]?.endMs == null || !demo.isHealthy()) await demo.pass(100);
       else {
         leaders.push(demo.simulation.containers.all.get(demo.simulation.leader ?? '')?.agentId);
         assert.notEqual(demo.strike(step), null, step);
@@ -35,7 +37,7 @@ async function run(size: number, ...script: readonly (string | number)[]) {
   return {
     leaders,
     participants,
-    row: sayFaults(incident.faults),
+    row: describeFaults(incident.faults),
     outages: incident.outages.map(sayOutage).join('\n'),
     sentences: steps.map(({ sentence }) => sentence),
     observed: incidentsOf(observed)[0] ?? assert.fail(),
@@ -51,7 +53,7 @@ test('a follower and the leader that die at once are both in the row and in the 
   );
   assert.match(outages, /^\d+ ms: SIGKILL to the leader demo-0 \(agent\d\)$/);
   assert.deepEqual(
-    sayFaults(observed.faults)
+    describeFaults(observed.faults)
       .match(/the (leader|follower)/g)
       ?.toSorted(),
     ['the follower', 'the leader'],
@@ -69,7 +71,7 @@ test('the kill of the leader during a rollout causes the downtime, and the conta
 test("the leader's death without a daemon causes the downtime, which includes the wait for a daemon", async () => {
   const { row, outages } = await run(3, 'kill-daemon', 'kill-leader');
   assert.match(row, /^SIGKILL to the daemon.*; SIGKILL to the leader demo-0/);
-  assert.match(outages, /^[\d.]+ s: SIGKILL to the leader demo-0 \(agent\d\), and [\d.]+ s of waiting for a daemon$/);
+  assert.match(outages, /^at least [\d.]+ s: SIGKILL to the leader demo-0 \(agent\d\), and at least [\d.]+ s of waiting for a daemon$/);
 });
 
 test('two kills of the leader are two failovers, with each container under the name that it had then', async () => {
@@ -90,9 +92,14 @@ test('the survivors that a recovery leaves out are replaced by Regent, and are n
   const { row, sentences, observed } = await run(7, 'kill-majority');
   assert.match(row, /^SIGKILL to [^;]*: no quorum is left$/);
   assert.equal(observed.faults.filter(({ code }) => code === 'container.lost').length, 4);
-  assert.doesNotMatch(sayFaults(observed.faults), /evicting/);
-  assert.equal(sentences.filter((each) => /^Regent evicts .* after a recovery/.test(each)).length, 2);
+  assert.doesNotMatch(describeFaults(observed.faults), /evicting/);
+  assert.equal(sentences.filter((each) => /^Regent stops .* its own recovery/.test(each)).length, 2);
   assert.doesNotMatch(sentences.join(), /another program/);
+});
+
+test('repairs with a moment of health between them are all played, although their sentences are the same', async () => {
+  const { sentences } = await run(3, 'kill-follower', 'healthy', 'kill-follower', 'healthy', 'kill-follower');
+  for (const step of [/has died/, /^Mesos launches/]) assert.equal(sentences.filter((each) => step.test(each)).length, 3, String(step));
 });
 
 test('a restart of Jupyter has no election', async () => {
@@ -105,7 +112,7 @@ test('a finished incident does not change when its events are dropped, or the hi
   context.after(() => demo.end());
   const store = followedStore(demo.feed, { capacity: 3_000 });
   const rowsOf = (each: Store): string[] =>
-    incidentsOf(each).map(({ faults, outages }) => sayFaults(faults) + outages.map(sayOutage).join());
+    incidentsOf(each).map(({ faults, outages }) => describeFaults(faults) + outages.map(sayOutage).join());
   demo.begin();
   await demo.pass(15_000);
   const rows: string[] = [];
