@@ -5,8 +5,8 @@ import { startDemo } from '../../src/sim/demo/start.ts';
 import { until } from '../support/deadline.ts';
 import { Visitor } from './visitor.ts';
 
-export async function openDemo(browser: Browser, options: BrowserContextOptions = {}, size = 3) {
-  const demo = await startDemo({ speed: 0, size, seed: 21, port: 0 });
+export async function openDemo(browser: Browser, options: BrowserContextOptions = {}, size = 3, seed = 21) {
+  const demo = await startDemo({ speed: 0, size, seed, port: 0 });
   await demo.world.pass(20_000);
   const visitor = await Visitor.open(browser, demo.url, { reducedMotion: 'reduce', ...options });
   const { page } = visitor;
@@ -18,8 +18,10 @@ export async function openDemo(browser: Browser, options: BrowserContextOptions 
     world: demo.world,
     agentOfLeader: () => simulation.containers.all.get(simulation.leader ?? '')?.agentId ?? assert.fail('no leader'),
     async click(fault: string) {
+      const { seq } = demo.world.feed.state;
       await page.getByRole('button', { name: fault, exact: true }).click();
-      await page.locator('.toast', { hasText: 'SIGKILL' }).waitFor();
+      await until('the fault is injected', () => demo.world.feed.state.seq > seq, 120_000);
+      await page.locator('.toast', { hasText: 'SIGKILL' }).first().waitFor();
     },
     /** Advances the simulation, and waits until the page has its events. */
     async pass(forMs: number) {

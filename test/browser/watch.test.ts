@@ -23,8 +23,11 @@ async function assertAccessible(page: Page): Promise<void> {
   assert.deepEqual(await page.evaluate(`${check}.then(({ violations }) => violations.map(({ id, nodes }) => id + nodes[0].html))`), []);
 }
 
+/** With this seed, Mesos reports a killed leader before etcd has elected the next. */
+const reportFirst = 22;
+
 test('after Kill leader the agents keep their places, and the dead container stays visible as lost', async () => {
-  await using demo = await openDemo(browser);
+  await using demo = await openDemo(browser, {}, 3, reportFirst);
   const { page, visitor } = demo;
   const places = () =>
     page.locator('.agent').evaluateAll((all) => all.map((each) => `${each.ariaLabel} at ${each.getBoundingClientRect().x}`));
@@ -72,7 +75,7 @@ test('after Kill daemon no daemon is active, Jupyter still serves, and no contai
 
 for (const colorScheme of ['light', 'dark'] as const)
   test(`Watch this failover names both leaders and the downtime, and axe finds nothing (${colorScheme})`, async () => {
-    await using demo = await openDemo(browser, { colorScheme });
+    await using demo = await openDemo(browser, { colorScheme }, 3, reportFirst);
     const { page, visitor } = demo;
     const oldAgent = demo.agentOfLeader();
     await demo.click('Kill leader');
@@ -188,8 +191,8 @@ test('forty incidents fit the window, and a click on a row opens it', async () =
   const { page, visitor } = demo;
   for (let count = 0; count < 40; count += 1) {
     demo.world.strike('move-leader');
-    // A page that falls too far behind skips events.
-    await demo.pass(2_500);
+    // A page that falls too far behind skips events. An incident ends only after a second of health.
+    await demo.pass(3_500);
   }
   await visitor.show('Incidents');
   await page.getByText('40 incidents').waitFor();
