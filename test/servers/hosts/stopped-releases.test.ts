@@ -1,4 +1,7 @@
-/** A stopped cluster of each release before the last opens with `up`, and its backup is restored. Each has its own host. */
+/**
+ * A cluster of each release before the last opens with `up`, after that release or this version has stopped it. The release's backup is
+ * restored too. Each cluster has its own host.
+ */
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { join } from 'node:path';
@@ -25,12 +28,19 @@ for cell in ("%load_ext regent", sys.argv[1]):
 manager.shutdown_kernel(now=True)
 `;
 
-for (const release of olderReleasesToOpen)
-  describe(`a stopped cluster of ${release.version} (${release.commit})`, () => openTests(release));
+for (const release of olderReleasesToOpen) {
+  describe(`a stopped cluster of ${release.version} (${release.commit})`, () => openTests(release, false));
+  describe(`a running cluster of ${release.version} (${release.commit})`, () => openTests(release, true));
+}
 
-function openTests({ commit, version }: Release): void {
-  /** Its `down` saves neither etcd's keys nor the settings, and it has no backups. */
+/** @param isRunning whether the release leaves its cluster for this version to stop */
+function openTests({ commit, version }: Release, isRunning: boolean): void {
+  /** It has no backups, earlier versions or stored packages. */
   const is010 = version === '0.1.0';
+  /** It has no home folder on the share and no `ssh --root`, and lets the user write to etcd. */
+  const isEarly010 = commit === '8e28db5';
+  /** The `down` of 0.1.0 saves neither etcd's keys nor the settings. */
+  const keepsKeys = isRunning || !is010;
   /** It has no earlier versions, and keeps its Python packages in `~/python`. */
   const is030 = version === '0.3.0';
   const name = `stopped${process.pid.toString(36)}`;
@@ -52,10 +62,11 @@ function openTests({ commit, version }: Release): void {
   async function assertDataKept(folder: string): Promise<void> {
     const { applied } = await cluster.healthy();
     assert.equal(await cluster.download('data.txt'), `${content}\n`);
-    assert.equal(await asUser('cat /shared/home/kept.txt'), 'home\n');
-    if (is010) return;
+    if (!isEarly010) assert.equal(await asUser('cat /shared/home/kept.txt'), 'home\n');
+    if (!keepsKeys) return;
     assert.equal(applied?.memMib, 700);
     assert.equal(await cluster.inContainer(1, 'etcdctl get --print-value-only app/key'), 'value\n');
+    if (is010) return;
     const useInstalled = (): Promise<string | null> => asUser(`python -c 'import installed; installed.main()'`).catch(() => null);
     assert.equal(await until('the container has the packages', useInstalled, 180_000, 1_000), 'installed 1\n');
     if (!is030) await assertHistoryKept(cluster, folder);
@@ -67,12 +78,17 @@ function openTests({ commit, version }: Release): void {
     current = await host.install();
     const earlier = await host.install(checkout);
     cluster = await start(earlier, checkout, '--mem', '700');
-    await asUser(`echo ${content} >/shared/notebooks/data.txt; echo home >/shared/home/kept.txt`);
+    await asUser(`echo ${content} >/shared/notebooks/data.txt`);
+    if (!isEarly010) await asUser('echo home >/shared/home/kept.txt');
     if (commit === 'ebfde5d') await inKernel('rates = {"a": 41}');
+    const put = 'etcdctl put app/key value';
+    if (keepsKeys) await (isEarly010 ? asUser(put) : cluster.inContainer(1, put));
     if (!is010) {
       await asUser(installSmallWheel(`${is030 ? '/shared/home' : '/opt/packages'}/python/bin/python -m pip`, 'installed', 1));
       if (!is030) await leaveHistory(cluster);
-      await cluster.inContainer(1, 'etcdctl put app/key value');
+    }
+    if (isRunning) return;
+    if (!is010) {
       await host.sh('umask 077; echo secret >/root/password');
       await cluster.run('backup', ...repository);
     }
@@ -81,16 +97,30 @@ function openTests({ commit, version }: Release): void {
   });
   after(() => host.destroy());
 
+  if (isRunning)
+    test("this version's status and upgrade name the next step, and its down stops the cluster", async () => {
+      cluster.launcher = join(thisCheckout, 'regent');
+      const status = await cluster.attempt('status');
+      assert.match(status.stdout + status.stderr, is010 ? /runs Regent 0\.1\.0[^]*regent down/ : /^Cluster .*: (healthy|serving)/);
+      const upgrade = await cluster.attempt('upgrade');
+      assert.notEqual(upgrade.exitCode, 0);
+      assert.match(upgrade.stderr, /older than 0\.8\.0[^]*regent down/);
+      const services = /^(etcd|dockerd|containerd|gluster|runsv|tini|node|MainThread)/m;
+      assert.match(await host.sh('ps -e -o comm='), services);
+      await cluster.run('down');
+      assert.doesNotMatch(await host.sh('ps -e -o comm='), services);
+    });
+
   test('it starts with its token and its data, and passes verify', async () => {
     const token = new URL(cluster.jupyterUrl).search;
-    cluster = await start(current, thisCheckout, ...(is010 ? ['--mem', '700'] : []));
+    cluster = await start(current, thisCheckout, ...(keepsKeys ? [] : ['--mem', '700']));
     assert.equal(new URL(cluster.jupyterUrl).search, token);
     await assertDataKept('opened');
     if (commit === 'ebfde5d') assert.match(await inKernel('print("rate", rates["a"] + 1)'), /rate 42/);
     await cluster.run('verify');
   });
 
-  if (!is010)
+  if (!is010 && !isRunning)
     test('the backup that the release wrote is restored', async () => {
       await cluster.run('down', '--purge');
       await cluster.run('restore', ...repository);
