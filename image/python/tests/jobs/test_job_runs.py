@@ -122,8 +122,9 @@ def test_a_value_that_does_not_fit_a_computed_default_fails_the_run(run, root):
     assert not (root / "a/ran").exists()
 
 
-def test_a_stored_value_that_would_be_true_only_as_text_fails_the_run(run, root):
-    outcome = run("import os; send = os.getenv('SEND')", "if send: open('sent', 'w')", parameters={"send": "false"}, rulesVersion=2)
+@pytest.mark.parametrize("text", ["false", pytest.param("No", marks=pytest.mark.slow), pytest.param("off", marks=pytest.mark.slow)])
+def test_a_stored_value_that_would_be_true_only_as_text_fails_the_run(run, root, text):
+    outcome = run("import os; send = os.getenv('SEND')", "if send: open('sent', 'w')", parameters={"send": text}, rulesVersion=2)
     assert (outcome["status"], (root / "a/sent").exists()) == ("failed", False)
     assert '"send: bool"' in outcome["reason"]
 

@@ -104,6 +104,8 @@ def apparent_kind(text: str) -> str | None:
 
 
 def is_true_only_as_text(text: str) -> bool:
+    if text.strip().lower() in ("no", "off"):
+        return True
     kind = apparent_kind(text)
     return kind is not None and source_of(text, (kind,)) in ("False", "None", "0", "0.0", "[]", "{}")
 
