@@ -9,7 +9,7 @@ import { removeDeployment } from '../../modes/servers/workstation/undeploy.ts';
 type UndeployOptions = Options & { readonly purge?: boolean; readonly force?: boolean; readonly yes?: boolean };
 
 export async function undeploy(options: UndeployOptions, output: Output, args: readonly string[]): Promise<number> {
-  const file = readClusterFile(fileArgument(args, options));
+  const file = readClusterFile(fileArgument(args, options), { isApplied: false });
   const { name } = file.settings;
   const { purge = false, force = false, yes = false } = options;
   const canAsk = process.stdin.isTTY && !output.json;

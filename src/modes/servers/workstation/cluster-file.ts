@@ -59,11 +59,11 @@ const paired = [
 ] as const;
 
 /**
- * Reads and validates a cluster file.
+ * Reads and validates a cluster file. Unless it `isApplied`, an ambiguous value keeps its meaning.
  * @throws {UsageError} that names the line and the key
  */
-export function readClusterFile(path: string): ClusterFile {
-  const source = sourcesOf({ config: path }, { HOME: process.env['HOME'] }, { imageIsPath: true, isApplied: true })[0] as SettingSource;
+export function readClusterFile(path: string, { isApplied = true } = {}): ClusterFile {
+  const source = sourcesOf({ config: path }, { HOME: process.env['HOME'] }, { imageIsPath: true, isApplied })[0] as SettingSource;
   const settings = readSettings([source]);
   const entries = (settings.hosts ?? []).flatMap((text) => parseHostEntry(text) ?? []);
   const file = { ...source, path, settings, entries, pool: settings.pool ?? defaultPool };

@@ -162,3 +162,10 @@ test('servers that run a release before 0.8.0 are refused until they are undeplo
   await upgradeFrom('0.7.0-ab', 'stopped');
   for (const version of ['0.8.0-ab', '0.10.0-ab']) await upgradeFrom(version, 'running');
 });
+
+test('an ambiguous value is refused for a deploy, but does not keep the cluster from being removed', () => {
+  const { path } = read(minimal);
+  writeFileSync(path, `${minimal}\negress: 192.0.2.7/24\n`);
+  assert.throws(() => readClusterFile(path), /is ambiguous/);
+  assert.deepEqual(readClusterFile(path, { isApplied: false }).settings.egress, ['192.0.2.7/24']);
+});
