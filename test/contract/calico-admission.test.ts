@@ -4,12 +4,14 @@ import { after, afterEach, before, describe, test, type TestContext } from 'node
 import { reconcileAdmission, type AdmissionOptions } from '../../src/adapters/calico/admission.ts';
 import { labelEndpoints } from '../../src/adapters/calico/container-endpoints.ts';
 import { isolationPolicy, reconcileIsolation } from '../../src/adapters/calico/isolation.ts';
-import { listResources, storePolicy } from '../../src/adapters/calico/policies.ts';
+import { newResource } from '../../src/adapters/calico/new-resource.ts';
+import { listResources, readPolicies, storePolicy } from '../../src/adapters/calico/policies.ts';
 import { removePolicies } from '../../src/adapters/calico/remove-policies.ts';
 import { announceAddresses, clientPrefixes, readClients } from '../../src/adapters/clients/client-addresses.ts';
 import { frameworkIdKey } from '../../src/adapters/store/connection.ts';
 import type { RegentEvent } from '../../src/domain/events/catalog.ts';
-import { resourcesOf, type PolicySpec, type Resource } from '../../src/protocols/calico/resources.ts';
+import { resourceKey, resourcesOf, type PolicySpec, type Resource, type Rule } from '../../src/protocols/calico/resources.ts';
+import { verdictOf } from '../../src/protocols/calico/verdict.ts';
 import { canRun, sh } from '../cluster/rig/felix/agents.ts';
 import { until } from '../support/deadline.ts';
 import { ci } from '../support/tags.ts';
@@ -46,7 +48,8 @@ describe('admission by Calico', { skip: canRun ? false : "needs root and the cac
     await labelEndpoints(replay.etcd, 'lab', own);
   });
   afterEach(async () => {
-    for (const prefix of ['/regent/', resourcesOf('globalnetworkpolicies')]) await replay.etcd.deleteAll(prefix);
+    for (const prefix of ['/regent/', resourcesOf('globalnetworkpolicies'), resourcesOf('networkpolicies')])
+      await replay.etcd.deleteAll(prefix);
   });
   after(() => replay.end());
 
@@ -72,6 +75,12 @@ describe('admission by Calico', { skip: canRun ? false : "needs root and the cac
     });
     context.after(() => admission.stop());
     return { ...admission, events };
+  }
+
+  async function storeIn(namespace: string, name: string, spec: PolicySpec): Promise<void> {
+    const policy = newResource('NetworkPolicy', `default.${name}`, spec);
+    const key = resourceKey(`networkpolicies/${namespace}`, policy.metadata.name);
+    await replay.etcd.put(key, JSON.stringify({ ...policy, metadata: { ...policy.metadata, namespace } }));
   }
 
   const policyNames = async (): Promise<readonly string[]> =>
@@ -108,7 +117,7 @@ describe('admission by Calico', { skip: canRun ? false : "needs root and the cac
     const unrelated: readonly PolicySpec[] = [
       { namespaceSelector: "team == 'payments'", ingress },
       { serviceAccountSelector: 'all()', ingress },
-      { preDNAT: true, ingress },
+      { preDNAT: true, applyOnForward: true, ingress },
       { ingress: [{ action: 'Deny', ipVersion: 6 }] },
     ];
     for (const [k, spec] of unrelated.entries())
@@ -120,6 +129,49 @@ describe('admission by Calico', { skip: canRun ? false : "needs root and the cac
     await expectConnection('c2', 'c1', 2_380, true);
     await admission.stop();
     assert.deepEqual(admission.events, []);
+  });
+
+  test('Regent and Felix agree on the connections that a scoped Deny matches', async () => {
+    const scopes: readonly { readonly policy?: PolicySpec; readonly rule?: Partial<Rule>; readonly namespace?: string }[] = [
+      { policy: { namespaceSelector: "team == 'other'" } },
+      { policy: { namespaceSelector: "team != 'other'" } },
+      { policy: { namespaceSelector: "projectcalico.org/name == 'default'" } },
+      { policy: { namespaceSelector: 'all()' } },
+      { policy: { serviceAccountSelector: 'all()' } },
+      { policy: { serviceAccountSelector: "team != 'other'" } },
+      { policy: { selector: 'all()', serviceAccountSelector: "team != 'other'" } },
+      { policy: { serviceAccountSelector: 'all()' }, namespace: 'default' },
+      { policy: { selector: 'all()', serviceAccountSelector: "team != 'other'" }, namespace: 'default' },
+      { policy: { selector: 'all()' }, namespace: 'other' },
+      { policy: { preDNAT: true, applyOnForward: true } },
+      { policy: { doNotTrack: true, applyOnForward: true } },
+      { rule: { source: { namespaceSelector: 'all()' } } },
+      { rule: { ipVersion: 6 } },
+      { rule: { ipVersion: 4 } },
+    ];
+    const cases = scopes.map((scope, k) => ({ ...scope, port: 7_000 + k }));
+    const ports = cases.map(({ port }) => port);
+    await replay.world.serve(replay.namespaceOf('c1'), ports);
+    for (const { policy, rule, namespace, port } of cases) {
+      const deny: Rule = { action: 'Deny', protocol: 'TCP', destination: { ports: [port] }, ...rule };
+      const spec: PolicySpec = { order: 5, types: ['Ingress'], ingress: [deny], ...policy };
+      await (namespace === undefined
+        ? storePolicy(replay.etcd, `site-${port}`, spec, 'replace')
+        : storeIn(namespace, `site-${port}`, spec));
+    }
+    // Felix has every policy once this last one takes effect.
+    await expectConnection('hub', 'c1', 22, false);
+    await storePolicy(replay.etcd, 'site', singleAllow, 'replace');
+    await expectConnection('hub', 'c1', 22, true);
+    const stored = await readPolicies(replay.etcd);
+    const labels = { 'regent-cluster': 'lab' };
+    const connect = async (port: number): Promise<unknown> =>
+      servers['hub']?.({ do: 'connect', host: addresses['c1'] ?? '', port, timeoutMs: 3_000 });
+    const attempts = await Promise.allSettled(ports.map(connect));
+    assert.deepEqual(
+      cases.filter(({ port }) => verdictOf(stored, 'regent', 'ingress', { address: hub }, { port, labels }).isAllowed),
+      cases.filter((_, k) => attempts[k]?.status === 'fulfilled'),
+    );
   });
 
   for (const mode of ['check', 'off'] as const)

@@ -63,6 +63,8 @@ export interface PolicySpec {
   /** With either of these, the policy applies only to host endpoints. */
   readonly doNotTrack?: boolean;
   readonly preDNAT?: boolean;
+  /** Felix ignores such a policy unless it also sets this. */
+  readonly applyOnForward?: boolean;
 }
 
 export interface ProfileSpec {

@@ -43,11 +43,32 @@ const owners = {
 
 export type Owner = keyof typeof owners;
 
+/** The arguments of `parseSelector`. */
+export type Condition = readonly [text: string, owner?: Owner | undefined, allOf?: Owner | null];
+
+type Scope = { readonly [Field in 'selector' | 'namespaceSelector' | 'serviceAccountSelector']?: string | undefined };
+
+/**
+ * The conditions under which a policy selects an endpoint, apart from the namespace that the policy is in. Calico joins the selectors.
+ * In a global policy, it then narrows every `all()`, also that of `selector`, to endpoints that have a namespace or a service account.
+ */
+export function conditionsOfScope(
+  { selector = '', namespaceSelector = '', serviceAccountSelector = '' }: Scope,
+  isGlobal: boolean,
+): readonly Condition[] {
+  const namespaces: readonly Condition[] = isGlobal && namespaceSelector !== '' ? [[namespaceSelector, 'namespace', 'namespace']] : [];
+  const accounts: readonly Condition[] =
+    serviceAccountSelector === '' ? [] : [[serviceAccountSelector, 'serviceAccount', isGlobal ? 'serviceAccount' : null]];
+  const further = [...namespaces, ...accounts];
+  return [[selector, undefined, further[0]?.[2] ?? null], ...further];
+}
+
 /**
  * @param owner for a selector of namespaces or service accounts. The predicate still takes the endpoint's labels.
+ * @param allOf what an endpoint must have to match `all()`
  * @throws {SelectorError}
  */
-export function parseSelector(text: string, owner?: Owner): Predicate {
+export function parseSelector(text: string, owner?: Owner, allOf: Owner | null = owner ?? null): Predicate {
   const prefix = owner === undefined ? '' : owners[owner].prefix;
   const tokens = tokenize(text);
   let at = 0;
@@ -113,7 +134,7 @@ export function parseSelector(text: string, owner?: Owner): Predicate {
         return (labels) => labels.has(label);
       }
       expectSign(')');
-      if (word === 'all') return (labels) => owner === undefined || labels.has(owners[owner].label);
+      if (word === 'all') return (labels) => allOf === null || labels.has(owners[allOf].label);
       if (word === 'global') return (labels) => !labels.has(namespaceLabel);
       return fail('all(), global() or has(label)');
     }

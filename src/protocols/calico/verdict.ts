@@ -4,7 +4,7 @@
  */
 import { isWithin } from './ipam.ts';
 import { profileOf, type EntityRule, type PolicySpec, type ProfileSpec, type Resource, type Rule } from './resources.ts';
-import { namespaceLabel, parseSelector, SelectorError, serviceAccountLabel, type Owner } from './selector.ts';
+import { conditionsOfScope, namespaceLabel, parseSelector, SelectorError, serviceAccountLabel, type Owner } from './selector.ts';
 
 export interface Policies {
   readonly tiers: readonly Resource<{ readonly order?: number; readonly defaultAction?: string }>[];
@@ -49,18 +49,13 @@ function endpointLabels(profile: ProfileSpec, own: Labels): Labels {
 export function applicablePolicies(all: Policies, network: string, own: Labels, direction: Direction, tier: string): Policies['policies'] {
   const labels = endpointLabels(profileIn(all, network), own);
   return inOrder(all.policies).filter(
-    ({ spec }) => (spec.tier ?? 'default') === tier && governs(spec, direction) && appliesTo(spec, labels),
+    (policy) => (policy.spec.tier ?? 'default') === tier && governs(policy.spec, direction) && appliesTo(policy, labels),
   );
 }
 
-function appliesTo({ doNotTrack, preDNAT, selector, namespaceSelector, serviceAccountSelector }: PolicySpec, labels: Labels): boolean {
-  return (
-    doNotTrack !== true &&
-    preDNAT !== true &&
-    selects(selector, labels) &&
-    selects(namespaceSelector, labels, 'namespace') &&
-    selects(serviceAccountSelector, labels, 'serviceAccount')
-  );
+function appliesTo({ metadata, spec }: Resource<PolicySpec>, labels: Labels): boolean {
+  if (spec.doNotTrack === true || spec.preDNAT === true) return false;
+  return conditionsOfScope(spec, metadata.namespace === undefined).every(([text, owner, allOf]) => selects(text, labels, owner, allOf));
 }
 
 function governs({ types, ingress = [], egress = [] }: PolicySpec, direction: Direction): boolean {
@@ -108,9 +103,9 @@ function inOrder<T extends Resource<{ readonly order?: number }>>(resources: rea
   });
 }
 
-function selects(selector: string | undefined, labels: Labels, owner?: Owner): boolean {
+function selects(selector: string | undefined, labels: Labels, owner?: Owner, allOf?: Owner | null): boolean {
   try {
-    return parseSelector(selector ?? '', owner)(new Map(Object.entries(labels)));
+    return parseSelector(selector ?? '', owner, allOf)(new Map(Object.entries(labels)));
   } catch (error) {
     if (error instanceof SelectorError) return false;
     throw error;

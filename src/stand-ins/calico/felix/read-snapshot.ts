@@ -1,4 +1,5 @@
 /** Parses the datastore's resources into a snapshot. As in Calico's Felix, an invalid resource is ignored with a warning. */
+import { conditionsOfScope } from '../../../protocols/calico/selector.ts';
 import { parseNetwork, type Network } from './ipv4.ts';
 import type { Block, Endpoint, NamedPort, NetworkSet, Node, Policy, Pool, Profile, Snapshot, Tier } from './model.ts';
 import { list, number, record, text, texts, InvalidResourceError, type Json } from './read-json.ts';
@@ -67,12 +68,13 @@ function policy(kind: Policy['kind'], { id, namespace, spec }: Resource): Policy
   // Untracked and pre-DNAT policies apply only to host endpoints, never to workloads.
   if (spec['doNotTrack'] === true || spec['preDNAT'] === true) return null;
   const given = list(spec['types']).map((type) => String(type).toLowerCase());
-  const conditions = [selection(text(spec['selector']) ?? 'all()')];
-  const namespaces = text(spec['namespaceSelector']);
+  const scope = {
+    selector: text(spec['selector']),
+    namespaceSelector: text(spec['namespaceSelector']),
+    serviceAccountSelector: text(spec['serviceAccountSelector']),
+  };
+  const conditions = conditionsOfScope(scope, namespace === undefined).map((condition) => selection(...condition));
   if (namespace !== undefined) conditions.push(inNamespace(namespace));
-  else if (namespaces !== undefined) conditions.push(selection(namespaces, 'namespace'));
-  const accounts = text(spec['serviceAccountSelector']);
-  if (accounts !== undefined) conditions.push(selection(accounts, 'serviceAccount'));
   const ingress = readRules(spec['ingress'], namespace);
   const egress = readRules(spec['egress'], namespace);
   const both = ['ingress', 'egress'] as const;

@@ -4,9 +4,9 @@ import type { Selection } from './model.ts';
 import { InvalidResourceError } from './read-json.ts';
 
 /** @throws {Unreadable} for a selector that cannot be parsed */
-export function selection(text: string, owner?: Owner): Selection {
+export function selection(text: string, owner?: Owner, allOf?: Owner | null): Selection {
   try {
-    const selects = parseSelector(text, owner);
+    const selects = parseSelector(text, owner, allOf);
     return { text: owner === undefined ? text.trim() : `${owner}(${text.trim()})`, selects };
   } catch (error) {
     throw new InvalidResourceError(error instanceof Error ? error.message : String(error));

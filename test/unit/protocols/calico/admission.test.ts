@@ -100,6 +100,7 @@ test('a Deny that Calico does not apply to the containers neither removes the Al
     { namespaceSelector: 'global()', ingress: [deny] },
     { serviceAccountSelector: 'all()', ingress: [deny] },
     { serviceAccountSelector: "role == 'db'", ingress: [deny] },
+    { selector: 'all()', serviceAccountSelector: "role != 'db'", ingress: [deny] },
     { preDNAT: true, ingress: [deny] },
     { doNotTrack: true, ingress: [deny], egress: [deny] },
     { ingress: [{ ...deny, ipVersion: 6 }] },
