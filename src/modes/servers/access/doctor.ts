@@ -30,7 +30,8 @@ export async function examineDeployment(
       typeof config === 'string' && selection.ssh !== null
         ? runPreflight(config, output, (findings) => (share = findings))
         : skipped('clocks, ports, packages and a provided share are not checked', 'Run this on a workstation, with --config FILE.'),
-    sso: () => (typeof config === 'string' && selection.ssh !== null ? checkProvider(readClusterFile(config, { isApplied: false }).settings) : null),
+    sso: () =>
+      typeof config === 'string' && selection.ssh !== null ? checkProvider(readClusterFile(config, { isApplied: false }).settings) : null,
   });
   const running = await examineHosts(selection).catch(async (cause: unknown): Promise<readonly Finding[]> => {
     const isExplained = preflight[0]?.status === 'error' || (preflight[0]?.status === 'ok' && hasCode(cause, 'REGENT_NOT_UP'));
