@@ -59,7 +59,7 @@ async function violationsOf(fault: 'kill-agent' | 'kill-daemon', ...ids: (string
     signal() {},
     async daemon() {
       const frameworkId = ids.length > 1 ? ids.shift() : ids[0];
-      return frameworkId === undefined ? null : { pid: 3, frameworkId, state: frameworkId === null ? 'loading' : 'session.subscribed' };
+      return frameworkId === undefined ? null : { pid: 3, frameworkId, tags: frameworkId === null ? [] : ['subscribed'] };
     },
   };
   const context = { cluster: { parts }, pick: ([first]: unknown[]) => first } as unknown as FaultContext;
