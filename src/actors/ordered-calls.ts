@@ -9,6 +9,7 @@ import type { EtcdCluster } from '../ports/etcd-cluster.ts';
 /** Wraps the store so that each write waits until the previous write to the same record has succeeded or failed. */
 export function withOrderedWrites(store: ClusterStore): ClusterStore {
   const queues = new Queues();
+  let routeWrites = 0;
   return {
     ...store,
     saveFrameworkId: (frameworkId) => queues.add('framework id', () => store.saveFrameworkId(frameworkId)),
@@ -20,6 +21,8 @@ export function withOrderedWrites(store: ClusterStore): ClusterStore {
     saveMarker: (marker) => queues.add('marker', () => store.saveMarker(marker)),
     saveSurvivor: (survivor) => queues.add('survivor', () => store.saveSurvivor(survivor)),
     readSurvivor: () => queues.add('survivor', () => store.readSurvivor()),
+    // The store compares the route before it writes, so these need no order. They are queued for `load`.
+    replaceRoute: (expected, next) => queues.add(`route ${++routeWrites}`, () => store.replaceRoute(expected, next)),
     // A pause or a resize stops the actors, and their successors must see their last writes.
     load: () => queues.ended().then(() => store.load()),
     // Wait for the writes in flight, which would otherwise recreate their records after the erase.

@@ -13,6 +13,16 @@ interface Regression {
 
 const regressions: readonly Regression[] = [
   {
+    what: 'a Jupyter whose route is being opened during a resize is not stopped as a stray',
+    world: { seed: 901826, size: 3, agents: 5, gateways: 3, standbys: 0 },
+    strikes: [
+      { atMs: 29299, fault: 'power-loss', seed: 1564337579 },
+      { atMs: 37762, fault: 'scale', seed: 1680042901 },
+      { atMs: 54617, fault: 'power-cut-hosts', seed: 361334444 },
+      { atMs: 68215, fault: 'maintain-agent', seed: 634954535 },
+    ],
+  },
+  {
     what: 'a lagging survivor whose log could not be read is not preferred to one whose etcd has restarted',
     world: { seed: 801001, size: 5, agents: 3, gateways: 1, standbys: 2 },
     strikes: [
