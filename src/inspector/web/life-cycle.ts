@@ -116,7 +116,9 @@ export function failoverPassagesOf(store: Store, from: number, until: number): r
   for (const { path, atMs, position } of visitsOf(store, 'failover', until)) {
     const found = lookUp(failoverStates, path);
     if (found !== undefined && position <= from) passages.length = 0;
-    const stage = found === 'Serving' && passages.some((each) => each.stage !== 'Serving') ? 'Serving again' : found;
+    // If a daemon dies before it has stored the closed route, its successor finds the old route, and opens none.
+    const wasClosed = !['Serving', 'Closing route'].includes(passages.at(-1)?.stage ?? 'Serving');
+    const stage = found === 'Serving' && wasClosed ? 'Serving again' : found;
     if (stage !== undefined && stage !== passages.at(-1)?.stage) append(passages, { stage, position, atMs, endMs: null });
   }
   return passages;

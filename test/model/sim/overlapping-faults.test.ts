@@ -13,7 +13,7 @@ import { slow } from '../../support/tags.ts';
 
 const seeds = Array.from({ length: 500 }, (_, index) => index + 1);
 /** The seeds that are not slow. Those above 5 have found a bug. */
-const sample = [1, 2, 3, 4, 5, 22, 111, 138];
+const sample = [1, 2, 3, 4, 5, 22, 111, 138, 498];
 const sampleMs = 25;
 const kinds = ['kill-leader', 'kill-leader', 'kill-follower', 'kill-jupyter', 'kill-daemon', 'move-leader', 'rollout'];
 
