@@ -21,7 +21,7 @@ const mayImport: Record<string, readonly string[]> = {
   inspector: ['domain', 'protocols', 'util'],
   api: ['domain', 'util'],
   host: ['adapters', 'domain', 'util'],
-  storage: ['host', 'config', 'adapters', 'domain', 'util'],
+  storage: ['composition', 'ports', 'host', 'config', 'adapters', 'domain', 'util'],
   daemon: ['api', 'composition', 'machines', 'adapters', 'inspector', 'host', 'ports', 'domain', 'util'],
   operations: [...belowOperations, 'protocols', 'adapters'],
   modes: ['operations', ...belowOperations, 'labs', 'protocols', 'adapters'],

@@ -5,6 +5,7 @@ import { defineFenceLostLeaderActor, EarlyFence } from './actors/early-fence.ts'
 import { EtcdOrigin, type SeedListener } from './actors/etcd-origin.ts';
 import { defineFailoverActors } from './actors/failover.actors.ts';
 import { fenced } from './actors/fence.ts';
+import { defineFencingActors } from './actors/fencing.actors.ts';
 import { withOrderedWrites, listedAfterChanges } from './actors/ordered-calls.ts';
 import {
   defineAddLearnerActor,
@@ -81,6 +82,8 @@ export { backupStatusOf } from './machines/backups/setup.ts';
 export { isHostOverloaded } from './machines/monitoring/overload.ts';
 export { shownQuorumLoss } from './machines/cluster/quorum-loss.ts';
 export { createDiskGuard, diskCheckEveryMs } from './machines/cluster/disk-guard.ts';
+import { fencingMachine } from './machines/storage/fencing.machine.ts';
+import type { StorageHost } from './ports/storage-host.ts';
 
 export interface CompositionOptions extends JobHooks {
   readonly task: TaskTemplate;
@@ -186,3 +189,11 @@ export function composeCluster(ports: Ports, options: CompositionOptions) {
 /** The backups' statechart. It runs beside the cluster's, so that neither a pause nor a resize interrupts a backup. */
 export const composeBackups = (port: BackupStore, now: () => Instant, host: BackupHost) =>
   backupsMachine.provide({ actors: defineBackupActors(port, host), actions: { readClock: assign({ now }) } });
+
+export { keeperReportOf } from './machines/storage/fencing.machine.ts';
+
+export const composeFencing = (host: StorageHost): typeof fencingMachine =>
+  fencingMachine.provide({
+    actors: defineFencingActors(host),
+    actions: { admit: (_, admission) => host.admit(admission), remount: () => host.remount() },
+  });

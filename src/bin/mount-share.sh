@@ -3,7 +3,6 @@
 #
 #   mount-share.sh prepare STORAGE             makes STORAGE read-only, so that nothing is saved locally while the share is missing
 #   mount-share.sh members STORAGE             adds the folder for etcd's data, as `prepare` does, to a STORAGE that is in use
-#   mount-share.sh gluster STORAGE COMMAND…    runs the client with $SERVERS; exits when it does, or when the share is unmounted
 #   mount-share.sh bind STORAGE SOURCE         binds the site's mount; exits when either is unmounted
 #   mount-share.sh unmount STORAGE
 set -eu
@@ -42,12 +41,6 @@ case $action in
     mount_member_data
     ;;
   members) mount_member_data ;;
-  gluster)
-    await_unmount "$share" &
-    # The command's first word enters GlusterFS' mount namespace.
-    "$1" bash "$helpers/gluster_guards/start-relayed-client.sh" "${SERVERS:?}" "$share" "${@:2}" &
-    wait -n
-    ;;
   bind)
     # Entering the folder triggers an automount.
     source=$(cd "$1/." && pwd -P)

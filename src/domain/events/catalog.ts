@@ -9,6 +9,7 @@ import { etcdEvents } from './etcd.ts';
 import { hostEvents } from './host.ts';
 import { jobEvents } from './job.ts';
 import { jupyterEvents } from './jupyter.ts';
+import { keeperEvents } from './keeper.ts';
 import { kernelEvents } from './kernel.ts';
 import { loginEvents } from './login.ts';
 import { mesosEvents } from './mesos.ts';
@@ -27,6 +28,7 @@ export const catalog = {
   ...hostEvents,
   ...jobEvents,
   ...jupyterEvents,
+  ...keeperEvents,
   ...kernelEvents,
   ...loginEvents,
   ...mesosEvents,

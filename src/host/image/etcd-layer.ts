@@ -63,7 +63,7 @@ async function takeFromDebian(folder: string, bin: string, log: Log): Promise<st
   const root = join(folder, 'debian');
   try {
     await timed(log, 'etcd from Debian 14', async () => {
-      await unpack(etcdPackages, root, folder);
+      await unpackDebian(etcdPackages, root, folder);
       await run(script('from-debian.sh'), [root, bin], { folder, log });
     });
     return null;
@@ -79,13 +79,14 @@ async function takeFromDebian(folder: string, bin: string, log: Log): Promise<st
  */
 export async function compileEtcd(folder: string, bin: string, log: Log): Promise<void> {
   const root = join(folder, 'go');
-  await timed(log, 'Go from Debian 14', () => unpack('golang-go', root, folder));
+  await timed(log, 'Go from Debian 14', () => unpackDebian('golang-go', root, folder));
   const next = 'Set GOPROXY to a Go module proxy that this machine can reach, or set https_proxy, then repeat the command.';
   const source = 'etcd from its Go modules';
   await timed(log, source, () => runDownload(source, script('from-source.sh'), [root, bin], { folder, log, next }));
 }
 
-function unpack(packages: string, root: string, folder: string): Promise<void> {
+/** Unpacks packages of Debian 14, and all that they depend on. @param packages separated by commas */
+export function unpackDebian(packages: string, root: string, folder: string): Promise<void> {
   return runDownload("Debian's packages (forky)", script('unpack.sh'), [packages, root], {
     folder,
     usesApt: true,

@@ -5,8 +5,15 @@ import { incidentLimits } from '../../domain/monitoring/incidents.ts';
 export const limits = {
   /** Deadline of a deployment step. Its commands and waits have shorter deadlines, whose errors name the host. */
   deployStepMs: 3_600_000,
-  /** Deadline of a deployment step that may copy all data, such as the healing of a new brick. */
+  /** Deadline of a deployment step that may copy all data, such as the filling of a new replica. */
   deployTransferMs: 7 * 86_400_000,
+  /** How often a storage keeper asks the other hosts for their reports. */
+  storageRoundMs: 500,
+  /** How long a keeper looks for Jupyter's host before it ends a partial partition without knowing it. */
+  storageServingMs: 1_000,
+  /** Deadline of a fence, which waits for an election of Ceph's monitors. */
+  storageFenceMs: 20_000,
+  storageRetryMs: 500,
   /** Last resort for a step of an `upgrade` or `apply`, which has shorter deadlines of its own. A wait for users' work has none. */
   localChangeMs: 7 * 86_400_000,
   /** Deadline from ACCEPT to TASK_RUNNING. The image is already on the agent, so this covers only Docker's start and Calico's setup. */

@@ -28,7 +28,7 @@ export interface Host {
   readonly seat: number | null;
   /** Whether it has been a control host since the first deploy. Others join quorums that already exist. */
   readonly isInitial: boolean;
-  /** The Debian release. Ubuntu 24.04 counts as 13, whose GlusterFS version and library names it shares. */
+  /** The Debian release. Ubuntu 24.04 counts as 13, whose library names it shares. */
   readonly debian: number;
   readonly isUbuntu?: true;
   readonly hasKernelWireguard: boolean;
@@ -62,6 +62,8 @@ export interface Deployment {
   readonly calico: Engine;
   /** `archive` is a path on every host. */
   readonly image: { readonly tag: string; readonly archive: string };
+  /** Absent with a site's own storage, and in the record of a release that had another engine. `folder` is a path on every host. */
+  readonly ceph?: { readonly folder: string; readonly storeMib: number };
   /** Absent if the share has no cache. It outlasts the key in cluster.yaml. */
   readonly shareCache?: '1s';
   /** Absent with `egress-mode: proxy`. It outlasts the key in cluster.yaml. */

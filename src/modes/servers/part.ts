@@ -1,6 +1,6 @@
 /** A part is one component of a deployment, such as the infra etcd. It declares what a host needs, and the converger applies that. */
 import type { Deployment, Host, Secrets } from './deployment.ts';
-import type { Obstacle } from './obstacle.ts';
+import type { Obstacle } from '../../domain/monitoring/obstacle.ts';
 import type { HostPaths } from './paths.ts';
 import type { Problem } from '../../host/checks/result.ts';
 

@@ -6,6 +6,8 @@ import { anyText, listOf, matching, offAliases, mebibytes, oneOf, onOff, path, w
 /** The value of `storage` that runs the servers' engine on a local cluster. A folder of that name is `./replicated`. */
 export const replicated = 'replicated';
 
+export const leastStoreMib = 4_096;
+
 const storage: ValueKind<string> = {
   ...matching(/^(replicated$|\/|\.\.?\/)/),
   placeholder: 'PATH',
@@ -106,8 +108,13 @@ export const infrastructureSettings = topic('Mesos, Calico and storage:', [
   setting('storage', storage, {
     help:
       "a folder that holds the share as `share`, or with `up` also `replicated` for the servers' engine (default: a folder in a local " +
-      "cluster's state, GlusterFS on servers); with `run`, an agent's attribute `storage` overrides it",
+      "cluster's state, CephFS on servers); with `run`, an agent's attribute `storage` overrides it",
     commands: ['up', 'run', 'rig'],
+    effect: ['start'],
+  }),
+  setting('storageSize', mebibytes(leastStoreMib, 2 ** 30), {
+    help: "the disk space that each of CephFS' three replicas takes; it can only grow (default: a fifth of the free space, from 4G to 100G)",
+    commands: ['up', 'rig'],
     effect: ['start'],
   }),
   setting('shareCache', withAliases(oneOf('off', '1s'), offAliases), {

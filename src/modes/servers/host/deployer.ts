@@ -9,7 +9,7 @@ import { errorMessageOf } from '../../../domain/errors.ts';
 import type { NotebookPackages } from '../../../host/image/image.ts';
 import { installFile, syncFolder } from '../../../util/files.ts';
 import { isControlHost, type Host, type Secrets } from '../deployment.ts';
-import { reportedBy, type Obstacle } from '../obstacle.ts';
+import { reportedBy, type Obstacle } from '../../../domain/monitoring/obstacle.ts';
 import type { Hook, HookContext, Part } from '../part.ts';
 import { glusterLayout } from '../parts/gluster/layout.ts';
 import { unitName, type HostPaths } from '../paths.ts';

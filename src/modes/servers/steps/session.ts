@@ -1,7 +1,7 @@
 /** The state that the steps of one deploy share. */
 import { RegentError } from '../../../domain/errors.ts';
 import type { Deployment, Host } from '../deployment.ts';
-import { detailsOf, reportedBy, type Obstacle } from '../obstacle.ts';
+import { detailsOf, reportedBy, type Obstacle } from '../../../domain/monitoring/obstacle.ts';
 import type { Part } from '../part.ts';
 import type { HostPaths } from '../paths.ts';
 import { deploymentAt, type Plan } from '../plan/plan.ts';

@@ -8,7 +8,7 @@ import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { controlHosts, isControlHost, type Deployment } from '../../../../src/modes/servers/deployment.ts';
-import type { Obstacle } from '../../../../src/modes/servers/obstacle.ts';
+import type { Obstacle } from '../../../../src/domain/monitoring/obstacle.ts';
 import type { Part } from '../../../../src/modes/servers/part.ts';
 import { hostPaths } from '../../../../src/modes/servers/paths.ts';
 import { describePlan } from '../../../../src/modes/servers/plan/describe.ts';

@@ -6,7 +6,7 @@ import { healBacklog } from '../../../../adapters/heal-backlog.ts';
 import { brickProcess, volume } from '../../../../storage/bricks.ts';
 import { accepts } from '../../../../util/accepts.ts';
 import type { Host } from '../../deployment.ts';
-import type { Obstacle } from '../../obstacle.ts';
+import type { Obstacle } from '../../../../domain/monitoring/obstacle.ts';
 import type { HookContext, Placement } from '../../part.ts';
 import { otherControlHosts } from '../support.ts';
 import { glusterLayout } from './layout.ts';

@@ -1,0 +1,53 @@
+/** One host of a CephFS, and where it keeps its files. */
+import { join } from 'node:path';
+
+export const replicaCount = 3;
+export const monitorPort = 3_300;
+/** Only root can bind it, so no other account can speak for a keeper. */
+export const keeperPort = 789;
+/** The range from which the store and the metadata server choose their ports. */
+export const daemonPorts = { first: 6_800, last: 6_831 };
+
+export interface CephMember {
+  readonly name: string;
+  readonly address: string;
+  /** 0 to 2, which a host's replacement inherits; `null` on a host with only a client. */
+  readonly replica: number | null;
+}
+
+/** Plain JSON without secrets. */
+export interface CephHost {
+  /** The UUID of the cluster. */
+  readonly id: string;
+  readonly self: CephMember;
+  /** All hosts, including this one. */
+  readonly members: readonly CephMember[];
+  readonly storeMib: number;
+  readonly folders: {
+    /** See `provideCeph`. */
+    readonly programs: string;
+    readonly config: string;
+    /** The monitor's database and the store. Users may mount a disk here. */
+    readonly data: string;
+    /** Empty after a boot. */
+    readonly run: string;
+    /** The mount point. */
+    readonly share: string;
+  };
+}
+
+export type ServiceKind = 'mon' | 'osd' | 'mds' | 'client';
+
+export const replicasOf = ({ members }: Pick<CephHost, 'members'>): readonly CephMember[] =>
+  members.filter(({ replica }) => replica !== null);
+
+/** The name of a replica's monitor and metadata server. Ceph allows no leading digit. */
+export const daemonName = ({ replica }: CephMember): string => `replica${replica}`;
+export const monitorAddress = ({ address }: CephMember): string => `[v2:${address}:${monitorPort}]`;
+
+export const configFile = ({ folders }: CephHost): string => join(folders.config, 'ceph.conf');
+export const keyringFile = ({ folders }: CephHost): string => join(folders.config, 'keyring');
+/** Holds the `CephHost` itself, for the keeper. */
+export const hostFile = ({ folders }: CephHost): string => join(folders.config, 'host.json');
+export const spaceFile = ({ folders }: CephHost): string => join(folders.run, 'space');
+export const socketFile = ({ folders }: CephHost, kind: ServiceKind): string => join(folders.run, `${kind}.asok`);
