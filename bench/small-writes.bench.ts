@@ -1,4 +1,4 @@
-/** A file that is written in small pieces on the servers' storage engine and cache, in a local cluster, against plain JupyterLab. */
+/** A file that is written in small pieces on the servers' storage engine, in a local cluster, against plain JupyterLab. */
 import { compare } from './compare.ts';
 import { withPlainAndCluster } from './everyday/plain.ts';
 import { smallWrites } from './everyday/workloads.ts';
@@ -6,6 +6,5 @@ import { replicatedStorage } from './own-cluster.ts';
 import type { Row } from './run.ts';
 
 export default function measure(): Promise<readonly Row[]> {
-  const options = [...replicatedStorage, '--share-cache', '1s'];
-  return withPlainAndCluster(options, (servers) => compare(smallWrites, servers, () => 'small-writes.1s'));
+  return withPlainAndCluster(replicatedStorage, (servers) => compare(smallWrites, servers, () => 'small-writes.1s'));
 }

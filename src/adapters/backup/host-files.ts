@@ -7,14 +7,13 @@ import { readCachedFile } from '../../util/file-cache.ts';
 import { listUserFolder, readUserFile } from '../../util/user-paths.ts';
 import { readKeyFile } from '../store/key-file.ts';
 import { isPlainName, type ClusterState } from './manifest.ts';
-import { defaultsOf, pickValues, valuesOf, withoutIdleCache, type SettingValues } from '../../domain/settings/effective.ts';
+import { defaultsOf, pickValues, valuesOf, type SettingValues } from '../../domain/settings/effective.ts';
 import { withoutFormerDefaults, withoutRetired } from '../../domain/settings/retired.ts';
 
 type Saved = Pick<ClusterState, 'settings' | 'defaults' | 'addresses'> & { readonly imageInputs: Readonly<Record<string, string>> };
 
 export interface DeployedSettings {
   readonly values: SettingValues;
-  readonly shareCache?: string;
 }
 
 /** The settings whose file is copied. The key file has its own field, and `credentials` belong to a client. */
@@ -66,7 +65,6 @@ export async function readHostFiles(
     defaults: {
       ...(saved?.defaults ?? defaultsOf(valuesOf(effective), settings)),
       ...(isLocal && valuesOf({ pool: effective.pool })),
-      ...(deployed && withoutIdleCache({ 'share-cache': deployed.shareCache ?? 'off' }, deployed.values)),
     },
     ...(deployed && { deployed: deployed.values }),
     settingFiles,

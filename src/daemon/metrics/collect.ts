@@ -1,13 +1,11 @@
 /** The daemon's Prometheus metrics. */
 import { EtcdClients } from '../../adapters/etcd/clients.ts';
 import { measureMember } from '../../adapters/etcd/measure.ts';
-import { healBacklog } from '../../adapters/heal-backlog.ts';
 import { etcdLimits } from '../../domain/etcd/etcd-limits.ts';
 import { catalog, eventCodes } from '../../domain/events/catalog.ts';
 import { rolloutPhases } from '../../domain/changes/rollout.ts';
 import { version } from '../../util/installation.ts';
 import { Scrape } from '../../util/metrics-registry.ts';
-import { sharedResult } from '../../util/shared-result.ts';
 import type { DaemonContext } from '../context.ts';
 import type { StoredNode } from '../stored-nodes.ts';
 import type { Counters } from './counters.ts';
@@ -15,11 +13,9 @@ import type { Counters } from './counters.ts';
 /** Below Prometheus' default scrape timeout, so that a hanging disk does not hide the other metrics. */
 const collectorTimeoutMs = 4_000;
 
-/** Returns a function that collects the metrics. A standby reports only on itself and on the bricks of its host. */
+/** Returns a function that collects the metrics. A standby reports only on itself. */
 export function createCollector(daemon: DaemonContext, counters: Counters): () => Promise<string> {
   const clients = new EtcdClients(daemon.etcdAuthority);
-  // Sharing a pending read keeps a hanging disk from filling Node's thread pool.
-  const bricks = (daemon.settings.storageBricks ?? []).map((brick) => ({ brick, read: sharedResult(() => healBacklog(brick), 0) }));
 
   const attempt = <T>(collector: string, work: Promise<T>): Promise<T | null> =>
     new Promise<T>((resolve, reject) => {
@@ -34,9 +30,8 @@ export function createCollector(daemon: DaemonContext, counters: Counters): () =
   let lastNodes: readonly StoredNode[] | null = null;
   return async () => {
     const isActive = daemon.store.holdsLease();
-    const [nodes, backlogs, extras] = await Promise.all([
+    const [nodes, extras] = await Promise.all([
       isActive ? attempt('etcd', daemon.storedNodes()) : null,
-      Promise.all(bricks.map(async ({ brick, read }) => ({ brick, entries: await attempt('storage', read()) }))),
       Promise.all(
         [...(isActive ? daemon.collectors : [])].map(async ([collector, collect]) => ({
           collector,
@@ -59,14 +54,8 @@ export function createCollector(daemon: DaemonContext, counters: Counters): () =
       'Events by code.',
       eventCodes.map((code) => [{ code, severity: catalog[code].severity }, counters.events.get(code) ?? 0]),
     );
-    scrape.gauge(
-      'regent_storage_heal_pending_entries',
-      'Files and directories that a GlusterFS brick still has to copy to other replicas.',
-      backlogs.flatMap(({ brick, entries }) => (entries === null ? [] : [[{ brick }, entries]])),
-    );
     scrape.gauge('regent_collector_success', 'Whether a group of metrics could be collected.', [
       [{ collector: 'etcd' }, !isActive || nodes !== null],
-      [{ collector: 'storage' }, backlogs.every(({ entries }) => entries !== null)],
       ...extras.map(({ collector, add }) => [{ collector }, add !== null] as const),
     ]);
     for (const { add } of extras) add?.(scrape);

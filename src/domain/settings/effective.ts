@@ -4,16 +4,27 @@
  */
 import { withoutCredentials } from './messages.ts';
 import { settingSpecs, type Settings, type SettingSpec } from './table.ts';
-import { replicated } from './topics/infrastructure.ts';
 
 /** Values as text, by flag name. */
 export type SettingValues = Readonly<Record<string, string>>;
 
-/** What a daemon's configuration means by omitting these: the behaviour of the releases that lack them, and would refuse the keys. */
-export const impliedValues: SettingValues = { 'share-cache': 'off', 'egress-mode': 'proxy' };
+/** What a daemon's configuration means by omitting this: the behaviour of the releases that lack it, and would refuse the key. */
+export const impliedValues: SettingValues = { 'egress-mode': 'proxy' };
 
 /** Unless they are given, each start finds these, and all paths, on its machine. */
-const foundAtStart = ['name', 'listen', 'inspect', 'pool', 'image', 'mesos', 'mesos-principal', 'containerizer', 'storage', 'data'];
+const foundAtStart = [
+  'name',
+  'listen',
+  'inspect',
+  'pool',
+  'image',
+  'mesos',
+  'mesos-principal',
+  'containerizer',
+  'storage',
+  'storage-size',
+  'data',
+];
 
 export function valuesOf(settings: Partial<Settings>): SettingValues {
   return Object.fromEntries(settingSpecs.flatMap(({ key, flag }) => (settings[key] === undefined ? [] : [[flag, String(settings[key])]])));
@@ -28,14 +39,9 @@ export function pickValues(values: SettingValues, isPicked: (spec: SettingSpec, 
 /** Returns the defaults to store: the effective values that the operator has not given, and that hold on any machine. */
 export function defaultsOf(effective: SettingValues, given: SettingValues): SettingValues {
   return pickValues(
-    withoutIdleCache({ ...impliedValues, ...effective }, effective),
+    { ...impliedValues, ...effective },
     ({ flag, commands, isPath }) => commands.includes('up') && !(flag in given) && isPath === undefined && !foundAtStart.includes(flag),
   );
-}
-
-/** Drops `share-cache` if the cluster has a provided share, because only GlusterFS has that cache. */
-export function withoutIdleCache(values: SettingValues, { storage }: Readonly<Record<string, string | undefined>>): SettingValues {
-  return pickValues(values, ({ flag }) => flag !== 'share-cache' || storage === undefined || storage === replicated);
 }
 
 /** A value for display. Login rules look like a URL's credentials, but are none. */

@@ -3,6 +3,7 @@ import { resolverPort } from '../egress/routes.ts';
 import { hostName, hostPortsOf } from '../egress/rules.ts';
 import { UsageError } from '../errors.ts';
 import { metricsPorts } from '../monitoring/metrics-ports.ts';
+import { daemonPorts, keeperPort, monitorPort } from '../storage/ports.ts';
 import type { Settings } from './table.ts';
 
 export type Listeners = Pick<Settings, 'listen' | 'inspect' | 'apiListen' | 'metrics' | 'standbys'>;
@@ -23,7 +24,7 @@ function ownerOf(port: number, { listen, inspect, apiListen, metrics, standbys }
     Mesos: range(5050, 5052),
     ZooKeeper: [...range(2181, 2183), ...range(2881, 2883), ...range(3881, 3883), 2888, 3888],
     Calico: [9099],
-    GlusterFS: range(24_007, 24_029),
+    CephFS: [keeperPort, monitorPort, ...range(daemonPorts.first, daemonPorts.last)],
     'host service': [7444],
   };
   return Object.entries(owners).find(([, ports]) => ports.includes(port))?.[0];

@@ -14,12 +14,8 @@ export interface RetiredSetting {
 
 /** Never delete an entry: a stopped cluster or a backup of any earlier release may still hold it. */
 export const retiredSettings: readonly RetiredSetting[] = [
-  {
-    flag: 'share-cache',
-    values: ['on', 'true', 'yes', 'buffered'],
-    release: '0.9.0',
-    reason: "A local cluster's share is now a folder, which needs no cache.",
-  },
+  { flag: 'share-cache', release: '0.9.0', reason: 'The share is now a folder or CephFS, and neither has a cache to choose.' },
+  { flag: 'storage-bricks', release: '0.9.0', reason: "The storage's metrics now come from Regent's own CephFS." },
   { flag: 'etcd-fsync', release: '0.9.0', reason: 'etcd now always syncs its writes.' },
 ];
 

@@ -64,8 +64,6 @@ export interface Deployment {
   readonly image: { readonly tag: string; readonly archive: string };
   /** Absent with a site's own storage, and in the record of a release that had another engine. `folder` is a path on every host. */
   readonly ceph?: { readonly folder: string; readonly storeMib: number };
-  /** Absent if the share has no cache. It outlasts the key in cluster.yaml. */
-  readonly shareCache?: '1s';
   /** Absent with `egress-mode: proxy`. It outlasts the key in cluster.yaml. */
   readonly egressMode?: 'routed';
   /** The values of `scale` and `apply` from a restored backup. Like those, each lasts until its key is edited, or until `undeploy`. */

@@ -58,8 +58,8 @@ export function serversTarget(selection: DeployedSelection, { name, config }: Op
       return (await import('../../operations/kill-leader.ts')).killLeaderRounds(serversCluster(await open()), request);
     },
     async startSettings() {
-      const { values, shareCache = 'off', egressMode = 'proxy' } = await readDeployment();
-      return { ...values, 'share-cache': shareCache, 'egress-mode': egressMode };
+      const { values, egressMode = 'proxy' } = await readDeployment();
+      return { ...values, 'egress-mode': egressMode };
     },
     configuredSettings: async () => (await import('./access/settings.ts')).deployedSettings(await readDeployment()),
     savedSettings: async () => ({}),

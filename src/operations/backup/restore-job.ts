@@ -11,8 +11,6 @@ import type { Backup } from '../../domain/backup/backups.ts';
 import { isFile, replaceFile } from '../../util/files.ts';
 import { Progress, warn, type Output } from '../../util/output.ts';
 import { describeBackup, formatSize } from './format.ts';
-import type { SettingSource } from '../../domain/settings.ts';
-import { impliedValues, type SettingValues } from '../../domain/settings/effective.ts';
 
 export interface RestoreJob {
   /** The name of the restored cluster. */
@@ -64,21 +62,6 @@ export function relocateSettings(
     if (!output.quiet && !output.json) output.err(`regent: ${flag} is now ${join(folder, flag)}\n`);
   }
   return { values, files };
-}
-
-/**
- * Returns the defaults that the backup's cluster ran with. An earlier release recorded none. Its `egress-mode` is known all the same, and
- * its share gets no cache, which keeps every guarantee.
- *
- * @param given the settings that the operator names for the restore
- */
-export function restoredDefaults({ settings, defaults }: Manifest, given: SettingSource['values'], output: Output): SettingValues {
-  if (defaults === undefined && (settings['share-cache'] ?? given['share-cache'] ?? given['storage']) === undefined)
-    warn(
-      output,
-      'share-cache is off, because this backup of an earlier release does not record it. See Cache in docs/reference/storage.md',
-    );
-  return defaults ?? impliedValues;
 }
 
 export const hasContent = (path: string, content: Buffer): boolean => isFile(path) && readFileSync(path).equals(content);

@@ -1,12 +1,10 @@
 /** One host of a CephFS, and where it keeps its files. */
 import { join } from 'node:path';
+import { monitorPort } from '../../domain/storage/ports.ts';
+
+export { daemonPorts, keeperPort, monitorPort } from '../../domain/storage/ports.ts';
 
 export const replicaCount = 3;
-export const monitorPort = 3_300;
-/** Only root can bind it, so no other account can speak for a keeper. */
-export const keeperPort = 789;
-/** The range from which the store and the metadata server choose their ports. */
-export const daemonPorts = { first: 6_800, last: 6_831 };
 
 export interface CephMember {
   readonly name: string;

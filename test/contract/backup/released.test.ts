@@ -24,7 +24,7 @@ const {
 } = savedBy070.defaults;
 
 const releases = [
-  { version: '0.6.0', id: 'ba6b7e0bdfe4', cluster: 'r060', defaults: { 'share-cache': 'off' } },
+  { version: '0.6.0', id: 'ba6b7e0bdfe4', cluster: 'r060', defaults: {} },
   {
     version: '0.7.0',
     id: 'f02011ba1fef',

@@ -131,7 +131,7 @@ test("the daemon's configuration of 0.8.0 has no setting that `upgrade` takes fo
   const unknown = flags.filter((flag) => !settingSpecs.some((spec) => spec.flag === flag));
   assert.deepEqual(unknown, [], 'add these to src/domain/settings/retired.ts');
   const settings = gatherSettings({ config: join(fixtureOf('0.8.0'), 'regent.yaml') }, {}, { isGenerated: true });
-  assert.partialDeepStrictEqual(settings, { name: 'r080', logins: true, onQuorumLoss: 'ask', shareCache: undefined });
+  assert.partialDeepStrictEqual(settings, { name: 'r080', logins: true, onQuorumLoss: 'ask' });
 });
 
 function infraEtcdTests({ version, name: clusterName, events }: Release): void {

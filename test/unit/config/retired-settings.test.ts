@@ -18,14 +18,16 @@ import { readDaemonConfig, readSavedSettings, writeSavedSettings } from '../../.
 import { adoptNewDefaults, outdatedConfigFile } from '../../../src/modes/local/upgrade/new-defaults.ts';
 import { parseRecord } from '../../../src/modes/servers/record.ts';
 
-// The list has only values so far.
-(retiredSettings as RetiredSetting[]).push({ flag: 'former-mode', release: '0.9.0', reason: 'It has no effect.' });
+(retiredSettings as RetiredSetting[]).push(
+  { flag: 'former-mode', release: '0.9.0', reason: 'It has no effect.' },
+  { flag: 'standby', values: ['hot', 'true'], release: '0.9.0', reason: 'It has no effect.' },
+);
 
 const folder = mkdtempSync(join(tmpdir(), 'regent-retired-'));
 after(() => rmSync(folder, { recursive: true }));
 const folders = { run: folder, state: folder };
 const kept = { nodes: '5' };
-const stored = { ...kept, 'former-mode': 'fast', 'share-cache': 'buffered' };
+const stored = { ...kept, 'former-mode': 'fast', standby: 'hot', 'share-cache': '1s', 'storage-bricks': '/srv/brick' };
 
 function write(name: string, text: string): string {
   writeFileSync(join(folder, name), text);
@@ -49,14 +51,14 @@ test('saved settings lose what is retired, and their file does at its next write
   const saved = readSavedSettings(folders, null);
   assert.deepEqual(saved, { settings: kept, defaults: kept, addresses: kept, imageInputs: kept });
   writeSavedSettings(folders, saved);
-  assert.doesNotMatch(readFileSync(file, 'utf8'), /former-mode|buffered/);
+  assert.doesNotMatch(readFileSync(file, 'utf8'), /former-mode|"hot"|share-cache|storage-bricks/);
 });
 
 test("the daemon's configuration loses what is retired, so that `upgrade` sees only a newer release's setting as unknown", () => {
   write('regent.yaml', stringify({ ...stored, 'later-mode': 'fast' }));
   assert.deepEqual(readDaemonConfig(folders), { ...kept, 'later-mode': 'fast' });
-  write('regent.yaml', stringify({ 'share-cache': '1s' }));
-  assert.deepEqual(readDaemonConfig(folders), { 'share-cache': '1s' });
+  write('regent.yaml', stringify({ standby: 'cold' }));
+  assert.deepEqual(readDaemonConfig(folders), { standby: 'cold' });
 });
 
 test('a daemon starts with the configuration that the last release generated, but not with such a file of the user', () => {
@@ -113,20 +115,20 @@ test('a backup loses what is retired, when it is restored and when it is written
   writeOldSettings();
   write('rig.json', '{}');
   const files = await readHostFiles({ ...readSettings([]), keyFile: write('key', 'key') }, assert.fail);
-  assert.doesNotMatch(JSON.stringify(files), /former-mode|buffered/);
+  assert.doesNotMatch(JSON.stringify(files), /former-mode|"hot"|share-cache|storage-bricks/);
 });
 
 test('a retired value is refused in every spelling, in a file, the environment and an option', () => {
-  for (const value of ['on', 'buffered', 'Buffered', 'true', 'yes', ' on ']) {
-    const config = write('own.yaml', `nodes: 3\nshare-cache: ${value}\n`);
+  for (const value of ['hot', 'Hot', 'true', ' hot ']) {
+    const config = write('own.yaml', `nodes: 3\nstandby: ${value}\n`);
     assert.throws(
-      () => sourcesOf({ config, shareCache: 'off' }, {}),
-      refusal(/key share-cache \(line 2\): the value .* removed in Regent 0.9.0/),
+      () => sourcesOf({ config, standby: 'cold' }, {}),
+      refusal(/key standby \(line 2\): the value .* removed in Regent 0.9.0/),
     );
-    assert.throws(() => sourcesOf({}, { REGENT_SHARE_CACHE: value }), refusal(/^REGENT_SHARE_CACHE: the value/));
-    assert.throws(() => sourcesOf({ shareCache: value }, {}), refusal(/^--share-cache: the value/));
+    assert.throws(() => sourcesOf({}, { REGENT_STANDBY: value }), refusal(/^REGENT_STANDBY: the value/));
+    assert.throws(() => sourcesOf({ standby: value }, {}), refusal(/^--standby: the value/));
   }
-  for (const shareCache of ['off', '1s']) assert.equal(gatherSettings({ shareCache }, {}).shareCache, shareCache);
+  for (const standby of ['cold', 'warm']) assert.equal(gatherSettings({ standby }, {}).standby, standby);
 });
 
 test('a retired setting is refused in a file, the environment and --unset', () => {

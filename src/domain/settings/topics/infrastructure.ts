@@ -117,11 +117,6 @@ export const infrastructureSettings = topic('Mesos, Calico and storage:', [
     commands: ['up', 'rig'],
     effect: ['start'],
   }),
-  setting('shareCache', withAliases(oneOf('off', '1s'), offAliases), {
-    help: 'how GlusterFS caches file names (default: 1s for a new deployment, off for a new local cluster, otherwise unchanged)',
-    commands: ['up', 'rig'],
-    effect: ['start'],
-  }),
   setting('collectAddresses', onOff, {
     help: "release the addresses that this cluster's containers leak (default: on with network-policy write)",
     commands: ['run'],

@@ -1,6 +1,6 @@
 import { listenAddressLike, listenAddressOrFreePort } from '../network-values.ts';
 import { setting, topic, type ValueKind } from '../spec.ts';
-import { listOf, matching, onOff, oneOf, orWord, path, withAliases } from '../values.ts';
+import { matching, onOff, oneOf, orWord, path, withAliases } from '../values.ts';
 
 const isNoUrl = (text: string): boolean => !/:\/\/|^mailto:/.test(text);
 
@@ -31,16 +31,6 @@ export const monitoringSettings = topic('Monitoring:', [
     commands: ['up', 'run', 'gateway'],
     effect: ['gateway', 'daemon'],
   }),
-  setting(
-    'storageBricks',
-    listOf((folder) => folder.startsWith('/')),
-    {
-      placeholder: 'DIR[,DIR]',
-      allowed: 'absolute paths, separated by commas',
-      help: "the share's GlusterFS bricks on this host, for the heal metric",
-      commands: ['run'],
-    },
-  ),
   setting('inspect', orWord('off', listenAddressOrFreePort), {
     help: 'address of the inspector',
     fallback: '127.0.0.1:0',

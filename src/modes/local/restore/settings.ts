@@ -1,7 +1,8 @@
 /** The settings of a restored local cluster: those of its original, as far as this machine allows. */
 import { existsSync } from 'node:fs';
 import { parseInspect, type SettingSpec } from '../../../domain/settings.ts';
-import { impliedValues, withoutIdleCache } from '../../../domain/settings/effective.ts';
+import { impliedValues } from '../../../domain/settings/effective.ts';
+import { replicated } from '../../../domain/settings/topics/infrastructure.ts';
 import { succeeds } from '../../../util/attempt.ts';
 import { warn, type Output } from '../../../util/output.ts';
 import { isPortFree } from '../../../util/ports.ts';
@@ -24,7 +25,7 @@ export async function settingsToRestore(
   given: SettingValues,
   output: Output,
 ): Promise<Required<Pick<SavedSettings, 'settings' | 'defaults'>>> {
-  const values = withoutIdleCache({ ...(manifest.defaults ?? impliedValues), ...relocated }, given);
+  const values = { ...(manifest.defaults ?? impliedValues), ...relocated };
   const settings: Record<string, string> = {};
   const defaults: Record<string, string> = {};
   for (const spec of savedSpecs) {
@@ -33,6 +34,7 @@ export async function settingsToRestore(
     if (value === undefined || (manifest.deployment === 'run' && siteFlags.test(flag))) continue;
     // Up to 0.6.0, `up` saved this setting and ignored it.
     if (flag === 'storage' && manifest.defaults === undefined) continue;
+    if (flag === 'storage-size' && (given['storage'] ?? values['storage']) !== replicated) continue;
     if (await isAvailable(name, spec, value)) (flag in relocated ? settings : defaults)[flag] = value;
     else if (!(flag in given)) warn(output, `dropping the setting ${flag}, because ${value} is not available on this machine`);
   }

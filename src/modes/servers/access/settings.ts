@@ -8,12 +8,11 @@ import { inapplicable } from '../workstation/cluster-file.ts';
 const unrecorded = /^(ssh-.*|endpoint|credentials|.*-package(-checksum)?)$/;
 
 export function deployedSettings(deployment: Deployment): ConfiguredSettings {
-  const { values, hosts, pool, image, shareCache = 'off', egressMode = 'proxy' } = deployment;
+  const { values, hosts, pool, image, egressMode = 'proxy' } = deployment;
   return {
     applies: ({ flag }) => !(flag in inapplicable) && !unrecorded.test(flag),
     given: { ...values, hosts: hosts.map(({ ssh }) => ssh).join(',') },
     defaults: {
-      'share-cache': shareCache,
       'egress-mode': egressMode,
       egress: egressOf(deployment),
       mem: String(externalMesosMemoryMib),

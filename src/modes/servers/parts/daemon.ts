@@ -15,7 +15,6 @@ import { networkUnits } from './certificates.ts';
 import { engineSettings } from './engines/daemon-settings.ts';
 import { infraEtcdAccess } from './etcd-access.ts';
 import { gatewayPem, publicNames } from './gateway-certificate.ts';
-import { glusterLayout, usesGluster } from './gluster/layout.ts';
 import { highPriority, pickSecrets, seeLog } from './support.ts';
 
 const daemonFlags = new Set(settingSpecs.filter(({ commands }) => commands.includes('run')).map(({ flag }) => flag));
@@ -49,7 +48,6 @@ function daemonValues(context: PartContext): Readonly<Record<string, string | un
     'infra-etcd-login': etcd.login,
     // A site's Mesos may have agents on other hosts, which only have the site's own mount.
     storage: (deployment.mesos.kind === 'external' ? values['storage'] : undefined) ?? paths.storage,
-    'storage-bricks': usesGluster(deployment) ? glusterLayout(paths).brick : undefined,
   };
 }
 

@@ -56,7 +56,6 @@ function settingChanges({ fleet, target: { deployment: after } }: Plan): readonl
     ...(fleet.record?.state === 'running' && changedProvisionedFlags(before, after).length > 0
       ? ['replace the containers with ones that have these settings, one at a time']
       : []),
-    ...(before.shareCache === after.shareCache ? [] : ['warning: each host remounts the share, which invalidates its open files']),
   ];
 }
 

@@ -95,13 +95,6 @@ export function requireDeployable(file: ClusterFile): void {
   for (const [flag, next] of Object.entries(inapplicable)) if (flag in values) refuse(file, flag, 'does not apply to a deployment', next);
   if (settings.storage === replicated)
     refuse(file, 'storage', 'replicated is only for `up`', 'Remove the key: servers replicate by default.');
-  if (settings.shareCache === '1s' && settings.storage !== undefined)
-    refuse(
-      file,
-      'share-cache',
-      'cannot be combined with storage',
-      "Remove the key, and set the caching in the file system's mount options.",
-    );
   if (settings.egressMode === 'routed' && !canRoute(settings))
     refuse(
       file,

@@ -7,7 +7,7 @@ import { inapplicable } from './cluster-file.ts';
 const initialValues: Readonly<Record<string, unknown>> = { name: 'regent', hosts: [], 'floating-address': 'none' };
 
 /** `deploy` accepts these, but decides them itself or does not use them. */
-const unused = ['tls', 'storage-bricks', 'endpoint', 'credentials'];
+const unused = ['tls', 'endpoint', 'credentials'];
 
 const header = `# For \`regent deploy\`. List at least three servers in hosts, as in [admin@192.0.2.11, admin@192.0.2.12, admin@192.0.2.13].
 # Set floating-address, unless a load balancer is in front of them: with none, Jupyter's URL depends on one host.

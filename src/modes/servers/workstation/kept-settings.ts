@@ -3,7 +3,6 @@ import type { Manifest } from '../../../adapters/backup/manifest.ts';
 import { externalMesosMemoryMib, readSettings } from '../../../domain/settings.ts';
 import { impliedValues, pickValues, shownValue, valuesOf } from '../../../domain/settings/effective.ts';
 import { warn, type Output } from '../../../util/output.ts';
-import { restoredDefaults } from '../../../operations/backup/restore-job.ts';
 import { liveFlags, type Deployment } from '../deployment.ts';
 import { canRoute } from '../plan/egress-mode.ts';
 import type { DeploymentRecord } from '../record.ts';
@@ -12,8 +11,8 @@ import { inapplicable, type ClusterFile } from './cluster-file.ts';
 export interface KeptSettings {
   /** The values of `scale` and `apply` that override the file. */
   readonly applied: Deployment['values'];
-  /** The settings that outlast their keys in the file. */
-  readonly original: Pick<Deployment, 'shareCache' | 'egressMode'>;
+  /** The setting that outlasts its key in the file. */
+  readonly original: Pick<Deployment, 'egressMode'>;
 }
 
 /** Only a backup that has the deployed file tells the operator's values of these from Regent's. */
@@ -26,7 +25,7 @@ export function keptSettings(
   output: Output,
 ): KeptSettings {
   const { deployed } = manifest;
-  const before = { ...valuesOf(readSettings([])), ...restoredDefaults(manifest, values, output), ...manifest.settings };
+  const before = { ...valuesOf(readSettings([])), ...(manifest.defaults ?? impliedValues), ...manifest.settings };
   const planned = valuesOf({
     ...settings,
     mem: settings.mem ?? externalMesosMemoryMib,
@@ -35,10 +34,7 @@ export function keptSettings(
   const live = pickValues(before, ({ flag }, value) => liveFlags.includes(flag) && flag !== 'image' && value !== planned[flag]);
   // An unedited key does not undo `scale` or `apply`.
   const applied = pickValues(live, ({ flag }) => values[flag] === deployed?.[flag]);
-  const original = {
-    ...(before['share-cache'] === '1s' && settings.storage === undefined && { shareCache: '1s' as const }),
-    ...(before['egress-mode'] === 'routed' && canRoute(settings) && { egressMode: 'routed' as const }),
-  };
+  const original = before['egress-mode'] === 'routed' && canRoute(settings) ? { egressMode: 'routed' as const } : {};
 
   const after = { ...impliedValues, ...valuesOf(original), ...planned, ...applied };
   const chosen = { ...deployed, ...pickValues(before, ({ flag, commands }) => commands.includes('up') && !siteFlags.test(flag)) };

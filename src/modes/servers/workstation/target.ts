@@ -15,7 +15,6 @@ import { controlHostCount, type Engine, type Secrets } from '../deployment.ts';
 import { fromBase64 } from '../facts.ts';
 import { hostPaths } from '../paths.ts';
 import type { Fleet } from '../plan/fleet.ts';
-import { shareCacheFor } from '../plan/share-cache.ts';
 import type { Target } from '../plan/target.ts';
 import type { Artifact } from '../server.ts';
 import { RegentError, errorMessageOf } from '../../../domain/errors.ts';
@@ -114,7 +113,6 @@ export async function resolveTarget(request: TargetRequest): Promise<Target> {
       mesos: mesos.engine,
       calico: calico.engine,
       image: imageOnHosts(paths, tag),
-      ...(shareCacheFor(file.settings, previous) === '1s' && { shareCache: '1s' }),
       ...(egressMode === 'routed' && { egressMode }),
       ...(Object.keys(applied).length > 0 && { applied }),
       values: Object.fromEntries(values),

@@ -1,7 +1,6 @@
 /** `upgrade` for servers: a deploy that may change only the version and the image. */
 import { isDeepStrictEqual } from 'node:util';
 import type { Plan } from '../plan/plan.ts';
-import { shareCacheAdvice } from '../plan/share-cache.ts';
 import { UsageError } from '../../../domain/errors.ts';
 import type { Options } from '../../../config/options.ts';
 import type { Output } from '../../../util/output.ts';
@@ -36,6 +35,6 @@ function toUpgrade({ fleet: { record }, target, stages }: Plan, steps: readonly 
     to: version,
     strategy: isCurrent ? 'none' : 'rolling',
     steps: isCurrent ? [] : steps,
-    notes: isCurrent ? [] : [...shareCacheAdvice(target.deployment), ...egressModeAdvice(target.deployment)],
+    notes: isCurrent ? [] : egressModeAdvice(target.deployment),
   };
 }

@@ -48,7 +48,7 @@ test('only an entry with a port opens the host', () => {
 
 test("Regent's own ports cannot be named, and a proxy-only cluster has no host ports", () => {
   const listeners = { listen: '127.0.0.1:8000', metrics: '127.0.0.1:9500', 'api-listen': '0.0.0.0:7000' };
-  for (const port of [8000, 9500, 9501, 7000, 2379, 5050, 5051, 9099, 24_007, 1005]) {
+  for (const port of [8000, 9500, 9501, 7000, 2379, 5050, 5051, 9099, 789, 3300, 6800, 6831, 1005]) {
     const settings = settingsOf({ ...listeners, egress: `host.regent.internal:${port},db.test:${port}` });
     assert.throws(() => requireOpenableHostPorts(settings), /is a port of Regent's/);
     assert.deepEqual(withoutOwnPorts(settings.egress, settings), [`db.test:${port}`]);

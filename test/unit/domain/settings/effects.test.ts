@@ -20,7 +20,7 @@ test('every option of up declares its effect, and only the layout needs a stop',
   assert.equal(
     flagsWhere(({ effect }) => effect.includes('start')).join(' '),
     'name agents notebook-dir listen base-url egress-mode pool mesos mesos-principal mesos-roles containerizer calico-bin storage ' +
-      'share-cache masters',
+      'storage-size masters',
   );
 });
 

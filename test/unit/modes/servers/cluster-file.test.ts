@@ -33,11 +33,8 @@ test('servers refuse notebook-dir', () => {
   assert.throws(() => read(`${minimal}notebook-dir: /srv/notebooks\n`), /notebook-dir.*does not apply to a deployment/);
 });
 
-test("servers accept share-cache as off, or as 1s for Regent's own storage", () => {
-  assert.equal(read(`${minimal}share-cache: 1s\n`).settings.shareCache, '1s');
-  assert.throws(() => read(`${minimal}share-cache: 1s\nstorage: /srv\n`), /share-cache.*storage/);
-  for (const off of ['off', 'false']) assert.equal(read(`${minimal}share-cache: ${off}\n`).settings.shareCache, 'off');
-  for (const on of ['on', 'true', 'buffered']) assert.throws(() => read(`${minimal}share-cache: ${on}\n`), /share-cache was removed/);
+test('servers refuse share-cache, and say that it was removed', () => {
+  for (const value of ['off', '1s', 'buffered']) assert.throws(() => read(`${minimal}share-cache: ${value}\n`), /share-cache was removed/);
 });
 
 test('a mistake is reported with its key and line', () => {

@@ -34,7 +34,7 @@ const output = createOutput({ json: false, quiet: true, redraw: false }, { write
 const settingsOf = (values: SettingValues) => readSettings([{ place: String, values }]);
 
 const samples = [
-  ...'5 3 700 true 127.0.0.1:9100 127.0.0.1 https://a.example.org a.example.org @example.org 2d Asia/Tokyo /lab/'.split(' '),
+  ...'5 3 700 8192 true 127.0.0.1:9100 127.0.0.1 https://a.example.org a.example.org @example.org 2d Asia/Tokyo /lab/'.split(' '),
   '02:30 UTC',
   'http://proxy.example.org:3128',
   smallPool(name),
@@ -66,7 +66,7 @@ async function localBackup(given: SettingValues, taken: SettingValues = {}): Pro
 
 async function serversBackup(values: SettingValues, applied: SettingValues = {}): Promise<Manifest> {
   rmSync(join(state, 'settings.json'), { force: true });
-  return backUp({ ...values, mem: '1024', 'egress-mode': 'routed', storage: '/run/storage', ...applied }, { values, shareCache: '1s' });
+  return backUp({ ...values, mem: '1024', 'egress-mode': 'routed', storage: '/run/storage', ...applied }, { values });
 }
 
 async function restoreLocally(manifest: Manifest, given: SettingValues = {}): Promise<SettingValues> {
@@ -84,7 +84,8 @@ test("a local restore keeps every setting that the operator gave, except the hos
   const lost: string[] = [];
   for (const spec of savedSpecs) {
     const value = otherValue(spec);
-    if ((await restoreLocally(await localBackup({ [spec.flag]: value })))[spec.flag] !== value) lost.push(spec.flag);
+    const needed = spec.flag === 'storage-size' && { storage: 'replicated' };
+    if ((await restoreLocally(await localBackup({ ...needed, [spec.flag]: value })))[spec.flag] !== value) lost.push(spec.flag);
   }
   assert.deepEqual(lost, ['notebook-dir', 'data']);
   assert.match(warnings, /the setting data is not restored/);
@@ -107,7 +108,18 @@ test('a start and a restore keep every default, even if this release has another
     }
   }
   // The stored default of checkpoints is dropped, so that every cluster saves its variables.
-  assert.deepEqual(lost, ['image', 'data', 'listen', 'mesos', 'mesos-principal', 'containerizer', 'stall-ms', 'checkpoints', 'inspect']);
+  assert.deepEqual(lost, [
+    'image',
+    'data',
+    'listen',
+    'mesos',
+    'mesos-principal',
+    'containerizer',
+    'storage-size',
+    'stall-ms',
+    'checkpoints',
+    'inspect',
+  ]);
 });
 
 test('the stored default of mem gives way on a machine that is too small, but a given value does not', () => {
@@ -118,10 +130,12 @@ test('the stored default of mem gives way on a machine that is too small, but a 
   assert.match(warnings, /no room for 3 containers of 2048 MiB/);
 });
 
-test('the cache does not follow a cluster onto a provided share, or back', async () => {
-  assert.equal((await restoreLocally(await localBackup({ 'share-cache': '1s' }), { storage: '/srv' }))['share-cache'], undefined);
-  assert.equal((await restoreLocally(await localBackup({ storage: '/srv' })))['share-cache'], undefined);
-  assert.deepEqual(restoreOnServers(await serversBackup({}), { storage: '/srv' }).original, { egressMode: 'routed' });
+test("the store's size follows a cluster only if the operator gave it, and only onto replicated storage", async () => {
+  const [storage, size] = [{ storage: 'replicated' }, { 'storage-size': '8192' }];
+  assert.equal((await restoreLocally(await localBackup(storage, size)))['storage-size'], undefined);
+  assert.equal((await restoreLocally(await localBackup({ ...storage, ...size }), { storage: '/srv' }))['storage-size'], undefined);
+  rmSync(join(state, 'rig.json'));
+  assert.equal((await restoreLocally(await serversBackup(size), storage))['storage-size'], undefined);
 });
 
 test('a storage that 0.6.0 saved and ignored is not restored', async () => {
@@ -130,15 +144,15 @@ test('a storage that 0.6.0 saved and ignored is not restored', async () => {
 
 test('a cluster that has stored no defaults since its upgrade from 0.6.0 is restored with the settings of its daemon', async () => {
   for (const spec of savedSpecs.filter(({ flag, isPath }) => isPath === undefined && flag !== 'storage')) {
-    const taken = { 'share-cache': '1s', 'egress-mode': 'routed', mem: '900', [spec.flag]: otherValue(spec) };
+    const taken = { 'egress-mode': 'routed', mem: '900', [spec.flag]: otherValue(spec) };
     const expected = await restoreLocally(await localBackup({}, taken));
     writeSavedSettings(folders, { settings: {}, addresses: {}, imageInputs: {} });
     assert.deepEqual(await restoreLocally(await backUp(taken)), expected, spec.flag);
   }
 });
 
-test('default servers are restored with their cache and routing, and without a warning', async () => {
-  const original = { shareCache: '1s', egressMode: 'routed' };
+test('default servers are restored with their routing, and without a warning', async () => {
+  const original = { egressMode: 'routed' };
   assert.deepEqual([restoreOnServers(await serversBackup({}), {}), warnings], [{ original, applied: {} }, '']);
 });
 
@@ -167,15 +181,13 @@ test('a restore on servers lists the settings that the file lacks, without their
   assert.doesNotMatch(warnings, /hunter2/);
 });
 
-test("an earlier release's backup keeps its egress, and servers get a warning about the cache that it does not record", async () => {
+test("an earlier release's backup keeps its egress", async () => {
   assert.partialDeepStrictEqual(await restoreLocally(ofEarlierRelease(await localBackup({}))), {
     'egress-mode': 'proxy',
-    'share-cache': 'off',
   });
   const applied = { egress: 'db.example.org:5432' };
   assert.deepEqual(restoreOnServers(ofEarlierRelease(await serversBackup({}, applied)), {}), {
     original: { egressMode: 'routed' },
     applied,
   });
-  assert.equal(warnings.match(/share-cache is off/g)?.length, 1);
 });
