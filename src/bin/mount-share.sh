@@ -35,7 +35,8 @@ case $action in
     install -d -m 700 "${storage%/*}"
     mkdir -p "$storage"
     is_mounted "$storage" || mount -t tmpfs -o mode=755,size=4k regent "$storage"
-    [ -d "$share" ] || mkdir -m 755 "$share"
+    # While the share is missing, a notebook's access fails instead of finding no file.
+    [ -d "$share" ] || mkdir -m 0 "$share"
     # Running containers see a remount only below a shared mount.
     mount --make-shared "$storage"
     mount_member_data

@@ -13,12 +13,11 @@ const report = s.object<HostReport>({
   services: s.array(s.object<ServiceStatus>({ name: s.string(), unit: s.string(), state: s.string('"active" if healthy') })),
   hasFloatingAddress: s.boolean(),
   isDaemonActive: s.boolean(),
-  brick: s.nullable(s.object({ isOnline: s.boolean(), pendingHeals: s.integer('Entries that other replicas lack') })),
+  brick: s.nullable(s.object({ isOnline: s.boolean(), pendingHeals: s.integer('Objects that lack a copy') })),
   freeMib: s.integer(),
   data: s.optional(s.array(s.string('A data folder, with :rw if it is writable'))),
   dataProblems: s.optional(s.array(s.string('Why a data folder is unavailable'))),
-  underReplicatedFiles: s.optional(s.array(s.string('A file that is open for writing, while some open file lacks a replica'))),
-  hasOutdatedMount: s.optional(s.boolean()),
+  space: s.optional(s.object({ totalBytes: s.integer('What files may use of the storage'), freeBytes: s.integer() })),
 });
 
 export const getHosts = route({

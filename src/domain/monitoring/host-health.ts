@@ -15,17 +15,15 @@ export interface HostReport {
   readonly services: readonly ServiceStatus[];
   readonly hasFloatingAddress: boolean;
   readonly isDaemonActive: boolean;
-  /** `null` on a host without a replica. `pendingHeals` counts the entries that other replicas lack. */
+  /** `null` on a host without a replica. `pendingHeals` counts the objects that it coordinates, and that lack a copy. */
   readonly brick: { readonly isOnline: boolean; readonly pendingHeals: number } | null;
   readonly freeMib: number;
   /** A sentence for each data folder that is unavailable. */
   readonly dataProblems?: readonly string[] | undefined;
   /** The entries of the setting `data`. */
   readonly data?: readonly string[] | undefined;
-  /** Present if the writes to an open file skip a replica. Lists some of the files that are open for writing. */
-  readonly underReplicatedFiles?: readonly string[];
-  /** Present if an earlier release mounted the share, whose client does not prevent stale reads. */
-  readonly hasOutdatedMount?: boolean;
+  /** What files may use of Regent's own storage. */
+  readonly space?: { readonly totalBytes: number; readonly freeBytes: number } | undefined;
 }
 
 export interface HostStatus {
@@ -53,7 +51,7 @@ export interface HostProblem {
 
 type Placed = Pick<ContainerStatus, 'agent' | 'etcdMember' | 'tags'>;
 
-/** Below this the shared storage refuses writes. */
+/** The free space that a host's services need. */
 export const minFreeMib = 2_048;
 
 const votersIn = (containers: readonly Placed[]): readonly Placed[] =>
@@ -66,6 +64,7 @@ export function deploymentProblems(deployment: DeploymentStatus, containers: rea
   return [
     ...quorumProblems(deployment),
     ...deployment.hosts.flatMap((host) => hostProblems(host, deployment)),
+    ...spaceProblems(deployment),
     ...addressProblems(deployment),
     ...placementProblems(votersIn(containers)),
     ...versionProblems(deployment),
@@ -101,12 +100,6 @@ export function quorumProblems({ hosts }: DeploymentStatus): readonly HostProble
   return [{ message, fix, costsRedundancy: true }];
 }
 
-export function describeUnderReplicated(host: string, files: readonly string[]): string {
-  const names = files.map((file) => JSON.stringify(file).replaceAll(/\p{C}/gu, '?')).join(', ');
-  const candidates = names === '' ? '' : ` (open for writing: ${names})`;
-  return `a file that is open on ${host} lacks a replica, and fails if another replica restarts${candidates}`;
-}
-
 export function hostProblems({ name, isControl, report, error }: HostStatus, deployment: DeploymentStatus): readonly HostProblem[] {
   const problems: HostProblem[] = [];
   const add = (message: string, fix: string, costsRedundancy = isControl): void => void problems.push({ message, fix, costsRedundancy });
@@ -118,19 +111,14 @@ export function hostProblems({ name, isControl, report, error }: HostStatus, dep
   for (const { name: service, state } of report.services)
     if (state !== 'active')
       add(`${service} on ${name} is ${state}`, `Check \`./regent logs ${name}/${service}\`. Deploying again starts stopped services.`);
-  if (report.brick?.isOnline === false) add(`the storage replica on ${name} is offline`, `Check \`./regent logs ${name}/glusterd\`.`);
+  if (report.brick?.isOnline === false)
+    add(`the storage replica on ${name} is offline`, `Check \`./regent logs ${name}/storage-keeper\`, and the logs of its ceph services.`);
   if (report.brick !== null && report.brick.pendingHeals > 0)
     add(
-      `storage heal pending: other replicas lack ${report.brick.pendingHeals} of the entries on ${name}`,
-      'They heal automatically once every replica is online. Stop no other host until then.',
+      `storage heal pending: about ${report.brick.pendingHeals} of the objects on ${name} lack a copy`,
+      'They are copied automatically once every replica is online. Stop no other host until then.',
     );
   for (const problem of report.dataProblems ?? []) add(`on ${name}, ${problem}`, 'Check the folder and its mount on that host.', false);
-  if (report.underReplicatedFiles !== undefined)
-    add(
-      describeUnderReplicated(name, report.underReplicatedFiles),
-      'Reopen the file, or restart its kernel, before you stop a host.',
-      true,
-    );
   if (report.freeMib < minFreeMib) add(`only ${report.freeMib} MiB are free on ${name}`, `Free at least ${minFreeMib} MiB.`, false);
   return problems;
 }
@@ -150,6 +138,21 @@ export function addressProblems(deployment: DeploymentStatus): readonly HostProb
       ? ['no reachable host holds', 'Check `./regent logs keepalived` and `./regent logs gateway`.']
       : [`${holders.join(' and ')} each hold`, `${vrrpAdvice}.`];
   return [{ message: `${subject} the floating address ${floatingAddress}`, fix, costsRedundancy: true }];
+}
+
+/** The space of the fullest store; `undefined` with a site's own storage. */
+export const spaceOf = ({ hosts }: Pick<DeploymentStatus, 'hosts'>): HostReport['space'] =>
+  hosts.flatMap(({ report }) => report?.space ?? []).sort((one, other) => one.freeBytes - other.freeBytes)[0];
+
+const inGib = (bytes: number): string => (bytes / 1_024 ** 3).toFixed(1);
+export const describeSpace = ({ totalBytes, freeBytes }: NonNullable<HostReport['space']>): string =>
+  `${inGib(freeBytes)} of ${inGib(totalBytes)} GiB free`;
+
+export function spaceProblems(deployment: DeploymentStatus): readonly HostProblem[] {
+  const space = spaceOf(deployment);
+  if (space === undefined || space.freeBytes >= 0.15 * space.totalBytes) return [];
+  const message = `the shared storage is ${space.freeBytes === 0 ? 'full, so saves fail' : 'almost full'}: ${describeSpace(space)}`;
+  return [{ message, fix: 'Delete files, or raise storage-size in the cluster file and deploy again.', costsRedundancy: false }];
 }
 
 function placementProblems(voters: readonly Placed[]): readonly HostProblem[] {

@@ -1,5 +1,4 @@
 /** A deployed cluster. Its hosts provide the status, the token and `verify` if no daemon responds. */
-import { warn } from '../../util/output.ts';
 import { agentsOf, apiCluster, verifyTimeoutMs } from '../../operations/api-cluster.ts';
 import { createReporter } from '../../operations/status/from-daemon.ts';
 import type { Cluster } from '../../operations/target.ts';
@@ -25,13 +24,7 @@ export function serversCluster(connection: Connection): Cluster {
       return 'text' in status ? status : report(status);
     },
     verify: async () => (await import('./access/verify.ts')).verifyDeployed(connection, verifyTimeoutMs),
-    async changeRequest(options, output) {
-      const request = await readRequest(options, output);
-      // The change itself needs only the API, so it also works if no host can be asked.
-      const deployment = request.change.kernels === 'spread' ? await servers.deployment().catch(() => null) : null;
-      if (deployment !== null) (await import('./plan/share-checks.ts')).warnOfSpreadKernels(deployment, (message) => warn(output, message));
-      return request;
-    },
+    changeRequest: readRequest,
     agents: () =>
       agentsOf(api, async () => {
         const { mesos, hosts } = await servers.deployment();

@@ -8,6 +8,8 @@ export interface Facts {
   readonly os: string;
   readonly release: string;
   readonly architecture: string;
+  /** As `uname -r` prints it. */
+  readonly kernel: string;
   readonly hostname: string;
   /** Identifies the machine, so that two SSH destinations of the same server can be detected. */
   readonly machine: string;
@@ -23,9 +25,11 @@ export interface Facts {
   readonly ipv6Addresses: readonly string[];
   readonly routes: readonly string[];
   readonly listeners: readonly (Port & { readonly program: string })[];
-  readonly freeMib: { readonly install: number; readonly data: number };
+  readonly freeMib: { readonly install: number; readonly data: number; readonly store: number };
   /** Whether installation and data share a file system. */
   readonly hasOneDisk: boolean;
+  /** Whether a disk is mounted for the storage replica. */
+  readonly hasStoreDisk: boolean;
   /** Lower and upper bounds on how far the host's clock is ahead of the workstation's. */
   readonly clockAheadMs: { readonly least: number; readonly most: number };
   /** Folders below the installation, such as `versions/ID`. */
@@ -57,11 +61,13 @@ export function parseFacts(output: string, recordName: string): Omit<Facts, 'clo
   const all = (key: string): string[] => lines.filter((line) => line.startsWith(`${key} `)).map((line) => line.slice(key.length).trim());
   const one = (key: string): string => all(key).at(-1) ?? '';
   const routes = JSON.parse(one('routes') || '[]') as readonly { readonly dst: string; readonly dev?: string }[];
-  const [install, data] = [one('install-disk').split(/\s+/), one('data-disk').split(/\s+/)];
+  const diskOf = (name: string): readonly string[] => one(`${name}-disk`).split(/\s+/);
+  const [install, data, store] = [diskOf('install'), diskOf('data'), diskOf('store')];
   return {
     os: one('os'),
     release: one('release'),
     architecture: one('architecture'),
+    kernel: one('kernel'),
     hostname: one('hostname'),
     machine: one('machine'),
     sshAddress: one('connection').split(' ')[2] ?? '',
@@ -73,8 +79,9 @@ export function parseFacts(output: string, recordName: string): Omit<Facts, 'clo
     ipv6Addresses: parseAddresses(one('ipv6-links')).map(({ address }) => address),
     routes: routes.map(({ dst }) => dst),
     listeners: all('listener').map(parseListener),
-    freeMib: { install: Number(install[0]), data: Number(data[0]) },
+    freeMib: { install: Number(install[0]), data: Number(data[0]), store: Number(store[0]) },
     hasOneDisk: install[1] === data[1],
+    hasStoreDisk: store[1] !== data[1],
     artifacts: all('artifact'),
     engines: all('engine'),
     addedPackages: [...new Set(all('package'))],

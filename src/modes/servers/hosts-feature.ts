@@ -5,7 +5,6 @@ import type { Feature } from '../../daemon/context.ts';
 import type { OwnNetwork } from '../../domain/egress/own-networks.ts';
 import { replicasOf, type Replicas } from '../../domain/jupyter/daemon-report.ts';
 import { controlHosts } from './deployment.ts';
-import { usesGluster } from './parts/gluster/layout.ts';
 import { deployedNetworksReader } from './deployed-networks.ts';
 import { hostPaths } from './paths.ts';
 import { ownNetworks } from './plan/networks.ts';
@@ -70,10 +69,10 @@ export async function surveyDeployed(name: string): Promise<readonly HostStatus[
 
 export const deployedHostNames = (name: string): readonly string[] => readPlacement(name).deployment.hosts.map((host) => host.name);
 
-/** Returns the state of a deployment's storage replicas. The brick of an unreachable host counts as offline. */
+/** Returns the state of a deployment's storage replicas. The replica of an unreachable host counts as offline. */
 export async function deployedReplicas(name: string): Promise<Replicas> {
   const { deployment, paths } = readPlacement(name);
-  if (!usesGluster(deployment)) return null;
+  if (deployment.ceph === undefined) return null;
   const { hosts } = await surveyHosts({ ...deployment, hosts: controlHosts(deployment) }, overMesh(paths));
   return replicasOf(hosts.map(({ report }) => report?.brick?.isOnline === true));
 }

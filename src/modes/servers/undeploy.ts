@@ -42,7 +42,7 @@ export async function undeployFleet(fleet: Fleet, { parts, program, withData, sa
     await phase('containers', () => tearDown(servers));
     await phase('services', async () => {
       await inParallel(servers, (server) => server.call('removeUnwanted'));
-      // All hosts keep a part until none needs it, so that the share is unmounted while its bricks still run.
+      // All hosts keep a part until none needs it, so that the share is unmounted while its replicas still run.
       for (const { name } of parts.toReversed()) await inParallel(servers, (server) => server.call('remove', name));
     });
   }

@@ -16,7 +16,7 @@ import { HostCall, type Inventory } from '../protocol.ts';
 import { surveyHosts } from './survey.ts';
 import type { Placement } from '../part.ts';
 import { errorMessageOf } from '../../../domain/errors.ts';
-import { addressProblems, hostProblems, type DeploymentStatus } from '../../../domain/monitoring/host-health.ts';
+import { addressProblems, hostProblems, spaceProblems, type DeploymentStatus } from '../../../domain/monitoring/host-health.ts';
 import { isWithin } from '../../../util/ipv4.ts';
 import { mesosAgentPort } from '../../../host/mesos.ts';
 import { openSshView } from '../../../operations/verify/ssh-view.ts';
@@ -58,13 +58,13 @@ export function verifyDeployment(placement: Placement): Promise<Verification> {
       ...(await calicoOf(deployment, settings, lost)),
       engine: deployment.mesos.kind === 'external' ? overSsh.engine : engineOf(inventories, overSsh.engine),
       listeners: async () => listenersOf(deployment, inventories, await overSsh.listeners()),
-      parts: { states: async () => bricksOf(deployment, survey) },
+      parts: { states: async () => replicaStates(deployment, survey) },
     };
     return await runVerification(cluster, {
       isOverSsh: true,
       extraProbes: { C8: await probeGateways(deployment, survey) },
       notChecked: notChecked(deployment, inventories),
-      warnings: survey.hosts.flatMap((host) => hostProblems(host, survey)).map(({ message, fix }) => `${message}. ${fix}`),
+      warnings: [...survey.hosts.flatMap((host) => hostProblems(host, survey)), ...spaceProblems(survey)].map(({ message, fix }) => `${message}. ${fix}`),
     });
   });
 }
@@ -112,10 +112,10 @@ function listenersOf({ mesos }: Deployment, inventories: Inventories, configured
   return [...new Map([...configured, ...found].map((listener) => [`${listener.address}:${listener.port}`, listener])).values()];
 }
 
-function bricksOf(deployment: Deployment, { hosts }: DeploymentStatus): readonly { role: string; state: 'online' | 'offline' }[] {
+function replicaStates(deployment: Deployment, { hosts }: DeploymentStatus): readonly { role: string; state: 'online' | 'offline' }[] {
   return hosts
     .filter(({ isControl }) => isControl && settingsOf(deployment).storage === undefined)
-    .map(({ name, report }) => ({ role: `the brick on ${name}`, state: report?.brick?.isOnline === true ? 'online' : 'offline' }));
+    .map(({ name, report }) => ({ role: `the replica on ${name}`, state: report?.brick?.isOnline === true ? 'online' : 'offline' }));
 }
 
 /** Probes every gateway, because the floating address survives a failover only if each of them can serve. */

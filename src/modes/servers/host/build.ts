@@ -1,23 +1,32 @@
-/** Builds etcd and the node image on a host, for a workstation without root. */
+/** Builds etcd, the node image and Ceph on a host, for a workstation without root. */
 import { existsSync, linkSync, mkdirSync, readFileSync, renameSync, rmSync } from 'node:fs';
 import { constants, getPriority, setPriority } from 'node:os';
 import { join } from 'node:path';
 import { buildImage } from '../../../host/image/build.ts';
 import { buildEtcdLayer, installEtcd } from '../../../host/image/etcd-layer.ts';
 import { nodeImage, type NotebookPackages } from '../../../host/image/image.ts';
+import { provideCeph } from '../../../storage/ceph/programs.ts';
 import { attempt } from '../../../util/attempt.ts';
-import { etcdArtifactPath, etcdPrograms, imageArtifactPath, imageFile } from '../artifact-paths.ts';
+import { cephArtifactPath, etcdArtifactPath, etcdPrograms, imageArtifactPath, imageFile } from '../artifact-paths.ts';
 import type { HookContext } from '../part.ts';
 import type { HostPaths } from '../paths.ts';
 
 const slowStep = { timeoutMs: 600_000 };
 
 /** Builds at a low CPU and I/O priority, because the host may run the cluster. */
-export async function buildArtifacts(...args: Parameters<typeof build>): Promise<string | null> {
+async function atLowPriority<Result>(work: () => Promise<Result>): Promise<Result> {
   const priority = getPriority();
   setPriority(Math.max(priority, constants.priority.PRIORITY_BELOW_NORMAL));
   // A host that is itself a container may refuse to raise the priority again.
-  return await build(...args).finally(() => attempt(() => setPriority(priority)));
+  return await work().finally(() => attempt(() => setPriority(priority)));
+}
+
+export const buildArtifacts = (...args: Parameters<typeof build>): Promise<string | null> => atLowPriority(() => build(...args));
+
+export async function buildCeph({ install }: HostPaths, log: (line: string) => void): Promise<void> {
+  const root = await atLowPriority(() => provideCeph(join(install, 'build'), log));
+  mkdirSync(join(install, 'engines'), { recursive: true });
+  renameSync(root, join(install, cephArtifactPath()));
 }
 
 async function build(

@@ -1,6 +1,6 @@
 /** The deployer carries out `deploy` and `undeploy` on one host, as root. Arguments and results are JSON. */
 import { existsSync, mkdirSync, readdirSync, renameSync, rmSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
 import { ApiClient } from '../../../api/client.ts';
 import type { Route } from '../../../api/route.ts';
 import { tearDown } from '../../../api/routes/cluster.ts';
@@ -11,7 +11,7 @@ import { installFile, syncFolder } from '../../../util/files.ts';
 import { isControlHost, type Host, type Secrets } from '../deployment.ts';
 import { reportedBy, type Obstacle } from '../../../domain/monitoring/obstacle.ts';
 import type { Hook, HookContext, Part } from '../part.ts';
-import { glusterLayout } from '../parts/gluster/layout.ts';
+import { cephData } from '../parts/host-storage.ts';
 import { unitName, type HostPaths } from '../paths.ts';
 import type { HostRecord } from '../record.ts';
 import { installPart, removePart, startPart } from './converger.ts';
@@ -139,8 +139,8 @@ export class Deployer {
     for (const { name } of this.#parts.toReversed()) await this.remove(name);
     rmSync(secrets, { force: true });
     // Each of these may be a mount point, so its entries stay inside it.
-    const { data: gluster, brick } = glusterLayout(this.#paths);
-    const folders = [dirname(brick), gluster, data].filter((folder) => existsSync(folder));
+    const replicas = [cephData(this.#paths), join(data, 'glusterfs/brick'), join(data, 'glusterfs')];
+    const folders = [...replicas, data].filter((folder) => existsSync(folder));
     const aside = `removed-${Date.now()}`;
     for (const folder of folders) {
       mkdirSync(join(folder, aside), { recursive: true, mode: 0o700 });
@@ -199,6 +199,10 @@ export class Deployer {
   async build(packages: NotebookPackages | null, goProxy: string | null): Promise<string | null> {
     if (goProxy !== null) process.env['GOPROXY'] ??= goProxy;
     return (await import('./build.ts')).buildArtifacts(this.#paths, packages, this.#run, this.#onProgress);
+  }
+
+  async buildCeph(): Promise<void> {
+    await (await import('./build.ts')).buildCeph(this.#paths, this.#onProgress);
   }
 
   /** Appends to the backup's archive. `null` confirms that it is complete and verified, and resolves to warnings. */

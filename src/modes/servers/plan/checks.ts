@@ -1,15 +1,16 @@
 /** The checks of the preflight. Each is a pure function of what the hosts reported. */
 import { isWithin, overlaps, parseNetwork, toNumber } from '../../../util/ipv4.ts';
-import { controlHosts, isControlHost, type Deployment, type Host } from '../deployment.ts';
+import { kernelProblem } from '../../../storage/ceph/needs.ts';
+import { isControlHost, type Deployment, type Host } from '../deployment.ts';
 import type { Facts } from '../facts.ts';
 import type { Port } from '../part.ts';
-import { usesGluster } from '../parts/gluster/layout.ts';
+import { cephData } from '../parts/host-storage.ts';
 import type { HostPaths } from '../paths.ts';
 import { recordOf, type Fleet, type Listed } from './fleet.ts';
 import { siteAddressOf } from './identify.ts';
 import type { Problem } from '../../../host/checks/result.ts';
 
-const maxSkewMs = 2_000;
+const defaultSkewMs = 2_000;
 /** The workstation's limit is looser, because its clock is used only to date certificates. */
 const maxWorkstationSkewMs = 60_000;
 /** Disk space for a new host: the unpacked image, Debian's packages, and the margin of the disk guard. */
@@ -55,14 +56,14 @@ function identityProblem(fleet: Fleet, listed: Listed): Problem | undefined {
 }
 
 /** Finds clock skew against the median host, and reports only what network delay cannot explain. */
-export function clockProblems(listed: readonly Listed[]): readonly Problem[] {
+export function clockProblems(listed: readonly Listed[], maxSkewMs = defaultSkewMs): readonly Problem[] {
   const median = listed.toSorted((one, other) => one.facts.clockAheadMs.least - other.facts.clockAheadMs.least)[listed.length >> 1];
   if (median === undefined) return [];
   const compare = (label: string, { least, most }: Facts['clockAheadMs'], limitMs: number): readonly Problem[] => {
     const aheadMs = least - median.facts.clockAheadMs.most;
     const behindMs = median.facts.clockAheadMs.least - most;
     if (Math.max(aheadMs, behindMs) <= limitMs) return [];
-    const skew = `${Math.round(Math.max(aheadMs, behindMs) / 1000)} s ${aheadMs > 0 ? 'ahead of' : 'behind'}`;
+    const skew = `${Math.ceil(Math.max(aheadMs, behindMs) / 100) / 10} s ${aheadMs > 0 ? 'ahead of' : 'behind'}`;
     const fix = 'Synchronize the clocks: install systemd-timesyncd, and run `timedatectl set-ntp true`.';
     return [{ message: `${label}: clock skew: it is ${skew} ${median.entry.ssh}`, fix }];
   };
@@ -72,22 +73,9 @@ export function clockProblems(listed: readonly Listed[]): readonly Problem[] {
   ];
 }
 
-/**
- * Finds new control hosts with a newer Debian release than another. GlusterFS 11 cannot import a volume from version 10. A host that is
- * upgraded in place already has the volume.
- */
-export function releaseProblems({ record }: Fleet, deployment: Deployment): readonly Problem[] {
-  const established = controlHosts(record?.settled?.deployment ?? { hosts: [] });
-  const hosts = usesGluster(deployment) ? controlHosts(deployment) : [];
-  return hosts.flatMap(({ index, ssh, debian, isUbuntu }) => {
-    const older = hosts.find((other) => other.debian < debian);
-    if (older === undefined || established.some((host) => host.index === index)) return [];
-    const system = isUbuntu === true ? 'Ubuntu' : `Debian ${debian}`;
-    return {
-      message: `${ssh}: the GlusterFS of ${system} cannot join ${older.ssh}, which runs Debian ${older.debian}`,
-      fix: 'Use the same Debian release on all control hosts.',
-    };
-  });
+export function kernelProblems({ ceph }: Deployment, host: Host, { kernel }: Facts): readonly Problem[] {
+  const problem = ceph === undefined ? null : kernelProblem(kernel);
+  return problem === null ? [] : [{ ...problem, message: `${host.ssh}: ${problem.message}` }];
 }
 
 export function isOverlapping(one: string, other: string): boolean {
@@ -153,19 +141,22 @@ export function portProblems(
   });
 }
 
+/** @param neededMib what the uploads and the storage replica will add */
 export function diskProblems(
   paths: HostPaths,
   host: Host,
-  { freeMib, hasOneDisk, isInstalled }: Facts,
-  uploadMib: number,
+  { freeMib, hasOneDisk, hasStoreDisk, isInstalled }: Facts,
+  { uploadMib, storeMib }: { readonly uploadMib: number; readonly storeMib: number },
 ): readonly Problem[] {
   const install = Math.ceil(uploadMib);
-  const data = isInstalled ? 0 : newHostMib;
-  const neededMib = hasOneDisk ? { install: 0, data: install + data } : { install, data };
-  return (['install', 'data'] as const)
+  // The other services need some room beside a store on their disk.
+  const data = (isInstalled && (hasStoreDisk || storeMib === 0) ? 0 : newHostMib) + (hasStoreDisk ? 0 : storeMib);
+  const neededMib = { ...(hasOneDisk ? { install: 0, data: install + data } : { install, data }), store: hasStoreDisk ? storeMib : 0 };
+  const folders = { ...paths, store: cephData(paths) };
+  return (['install', 'data', 'store'] as const)
     .filter((folder) => freeMib[folder] < neededMib[folder])
     .map((folder) => ({
-      message: `${host.ssh}: the disk of ${paths[folder]} has ${freeMib[folder]} MiB free, but needs ${neededMib[folder]} MiB`,
-      fix: 'Free some space, or mount a larger disk there.',
+      message: `${host.ssh}: the disk of ${folders[folder]} has ${freeMib[folder]} MiB free, but needs ${neededMib[folder]} MiB`,
+      fix: `Free some space, or mount a larger disk there.${storeMib === 0 ? '' : ` The store takes ${storeMib} MiB of it: see storage-size.`}`,
     }));
 }

@@ -1,9 +1,10 @@
 /** Checks every host against what the parts need in any stage, and finds what each lacks. */
+import { maxClockSkewMs } from '../../../storage/ceph/needs.ts';
 import { controlHosts, type Deployment } from '../deployment.ts';
 import type { Needs, Part } from '../part.ts';
 import type { HostPaths } from '../paths.ts';
 import { inParallel, type Artifact, type Surveyed } from '../server.ts';
-import { clockProblems, diskProblems, floatingProblems, networkProblems, portProblems, releaseProblems } from './checks.ts';
+import { clockProblems, diskProblems, floatingProblems, kernelProblems, networkProblems, portProblems } from './checks.ts';
 import type { Fleet } from './fleet.ts';
 import { installedRecord } from './identify.ts';
 import { requireNone } from './problems.ts';
@@ -47,8 +48,7 @@ export async function preflight(subject: Subject): Promise<readonly MissingInsta
       occupied.map(({ supplies }) => supplies),
       subject.deployments[0]?.name,
     ),
-    ...clockProblems(subject.fleet.listed),
-    ...subject.deployments.flatMap((deployment) => releaseProblems(subject.fleet, deployment)),
+    ...clockProblems(subject.fleet.listed, subject.deployments[0]?.ceph && maxClockSkewMs),
     ...results.flatMap((result) => (occupied.includes(result) ? [] : result.problems)),
     ...(occupied.length > 0 ? [] : await checkNeighbours(subject)),
   ];
@@ -78,6 +78,9 @@ function needsOf({ parts, paths }: Subject, deployments: readonly Deployment[], 
   };
 }
 
+const storeMibOn = (deployment: Deployment | undefined, index: number): number =>
+  deployment?.ceph !== undefined && controlHosts(deployment).some((host) => host.index === index) ? deployment.ceph.storeMib : 0;
+
 async function checkHost(
   subject: Subject,
   index: number,
@@ -99,6 +102,7 @@ async function checkHost(
   const artifacts = lacking(subject.artifacts);
   const mayBuild = server === subject.fleet.listed[0]?.server && artifacts.some(({ pack }) => pack === null);
   const uploadMib = [...program, ...artifacts].reduce((sum, { sizeMib }) => sum + sizeMib, mayBuild ? buildMib : 0);
+  const storeMib = Math.max(0, storeMibOn(deployment, index) - storeMibOn(facts.record?.deployment, index));
   return {
     supplies: {
       server,
@@ -114,7 +118,8 @@ async function checkHost(
       ...networkProblems(deployment, host, facts),
       ...floatingProblems(deployment, host, facts, mayHold(subject.fleet, deployment)),
       ...portProblems(deployment, host, facts, ports, ownPorts),
-      ...diskProblems(subject.paths, host, facts, uploadMib),
+      ...kernelProblems(deployment, host, facts),
+      ...diskProblems(subject.paths, host, facts, { uploadMib, storeMib }),
       ...prerequisites
         .filter(({ anyOf }) => anyOf.every((name) => missing.includes(name)))
         .filter(({ message }) => !met.some((each) => each.message === message))

@@ -1,26 +1,14 @@
-/** What `deploy`, `doctor` and `apply` report about the share. */
+/** What `deploy` and `doctor` report about a site's own share. */
 import { MachineError } from '../../../domain/errors.ts';
 import { error, ok, warning, type Finding } from '../../../host/checks/result.ts';
-import type { Deployment } from '../deployment.ts';
-import { usesGluster } from '../parts/gluster/layout.ts';
-import { siteShare } from '../parts/share.ts';
+import { hasOwnStorage, siteShare } from '../parts/host-storage.ts';
 import { testShare } from '../share-test/run.ts';
 import type { Plan } from './plan.ts';
 import { listProblems } from './problems.ts';
 
-const spreadRisk =
-  'with kernels: spread, several hosts use one folder, where GlusterFS can bring back deleted files after a network failure';
-const spreadFix = 'Use kernels: leader, or a share of your own: see docs/reference/storage.md.';
-
-export function warnOfSpreadKernels(deployment: Deployment, warn: (message: string) => void): void {
-  if (usesGluster(deployment)) warn(`${spreadRisk}. ${spreadFix}`);
-}
-
 /** A failed test is only a warning for a cluster that has data, which must remain able to repair and upgrade itself. */
 export async function examineShare({ fleet, target: { deployment } }: Plan, skipsTest = false): Promise<readonly Finding[]> {
-  const { kernels } = { ...deployment.values, ...deployment.applied };
-  if (usesGluster(deployment)) return kernels === 'spread' ? [{ id: 'kernels', ...warning(spreadRisk, spreadFix) }] : [];
-  if (skipsTest) return [];
+  if (hasOwnStorage(deployment) || skipsTest) return [];
   const share = siteShare(deployment);
   const servers = fleet.listed.map(({ server }) => server);
   const problems = await testShare(servers, share);

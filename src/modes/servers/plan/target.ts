@@ -11,12 +11,13 @@ export interface Target extends Pick<DeploymentRecord, 'release' | 'imageInputs'
   readonly secrets: Secrets;
   /** What the deployer runs from, in the order of upload. */
   readonly program: readonly Artifact[];
-  /** etcd, the node image and the engines. */
+  /** etcd, the node image, Ceph and the engines. */
   readonly artifacts: readonly Artifact[];
   /** What to build the image from if no machine has it; `null` for the user's own image. */
   readonly packages: NotebookPackages | null;
   /** Builds etcd and the image. Absent if the workstation cannot, so that a host must. */
   readonly buildHere?: (() => Promise<{ readonly tag: string; readonly artifacts: readonly Artifact[] }>) | undefined;
+  readonly buildCephHere?: (() => Promise<Artifact>) | undefined;
 }
 
 export interface BackupSource {

@@ -11,7 +11,7 @@ case $1 in
   receive)
     rm -rf "$partial"
     mkdir -p "$partial"
-    # The brick's synchronous writes wait behind a flush of the same disk, and so does every save. So no flush may be large.
+    # The store's synchronous writes wait behind a flush of the same disk, and so does every save. So no flush may be large.
     # shellcheck disable=SC2016 # The filter's shell expands the variable.
     SHELL=/bin/sh PARTIAL=$partial split --bytes=16M --filter='cat && sync --file-system "$PARTIAL"' |
       tar --extract --directory "$partial" --no-same-owner --warning=no-timestamp --record-size=256K --read-full-records --ignore-zeros

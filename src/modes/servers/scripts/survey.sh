@@ -13,6 +13,7 @@ disk_of() {
 
 sed -n 's/"//g; s/^ID=/os /p; s/^VERSION_ID=/release /p' /etc/os-release
 echo "architecture $(uname -m)"
+echo "kernel $(uname -r)"
 echo "hostname $(uname -n)"
 # Clones share a machine id, and system containers may share a boot id.
 echo "machine $(cat /proc/sys/kernel/random/boot_id) $(readlink /proc/self/ns/net)"
@@ -26,6 +27,7 @@ sed -n 's/^nameserver\s\+/nameserver /p' /etc/resolv.conf /run/systemd/resolve/r
 ss --no-header --listening --numeric --tcp --udp --processes | sed 's/^/listener /'
 echo "install-disk $(disk_of "$install")"
 echo "data-disk $(disk_of "$record")"
+echo "store-disk $(disk_of "${record%/*}/ceph")"
 for path in "$install"/{versions,modules,etcd,images,engines}/*; do echo "artifact ${path#"$install"/}"; done
 for path in "$install"/engines/*/.installed; do echo "engine $(dirname "$path")"; done
 [ ! -e "$install/installing" ] || echo 'installing yes'

@@ -1,10 +1,9 @@
 /** Gives every host its packages and artifacts. Nothing here restarts a running service. */
 import { hasCode } from '../../../api/errors.ts';
 import { MachineError, errorMessageOf } from '../../../domain/errors.ts';
-import { imageArtifactPath, imageOnHosts } from '../artifact-paths.ts';
+import { cephArtifactPath, imageArtifactPath, imageOnHosts } from '../artifact-paths.ts';
 import type { Package } from '../part.ts';
 import { deploymentAt } from '../plan/plan.ts';
-import type { Target } from '../plan/target.ts';
 import { inParallel, inSequence, type Artifact, type Server } from '../server.ts';
 import type { Session } from './session.ts';
 
@@ -45,12 +44,15 @@ export async function supply(session: Session): Promise<void> {
   const holderOf = ({ path }: Artifact): Server | undefined => supplies.find(({ facts }) => facts.artifacts.includes(path))?.server;
   const unbuilt = session.plan.target.artifacts.filter((artifact) => artifact.pack === null && holderOf(artifact) === undefined);
   const builder = session.plan.fleet.listed[0]?.server;
-  const built = unbuilt.length === 0 || builder === undefined ? undefined : await build(session, builder, unbuilt);
+  const ceph = unbuilt.find(({ path }) => path === cephArtifactPath());
+  const others = unbuilt.filter((artifact) => artifact !== ceph);
+  const built = new Map(others.length === 0 || builder === undefined ? [] : await build(session, builder, others));
+  if (ceph !== undefined && builder !== undefined) built.set(ceph, (await buildCeph(session, builder)) ?? ceph);
 
   await onEach(supplies, async ({ server, facts, artifacts, engines }) => {
     for (const artifact of artifacts) {
       onDetail(`${server.label}: uploading ${artifact.path}`);
-      const result = built?.get(artifact);
+      const result = built.get(artifact);
       if (result === undefined) await transfer(artifact, server, holderOf(artifact));
       else if ((result.pack !== null || server !== builder) && !facts.artifacts.includes(result.path))
         await transfer(result, server, builder);
@@ -83,7 +85,9 @@ async function build(session: Session, builder: Server, unbuilt: readonly Artifa
   session.environment.onDetail(target.buildHere === undefined ? `${builder.label}: ${what}` : what);
   builder.onProgress = (line) => session.environment.onDetail(`${builder.label}: ${line}`);
   const local = await target.buildHere?.();
-  const builtTag = local?.tag ?? (await buildOnHost(builder, image === undefined ? null : target.packages));
+  const buildThere = (): Promise<string | null> =>
+    builder.call('build', image === undefined ? null : target.packages, process.env['GOPROXY'] ?? null);
+  const builtTag = local?.tag ?? (await buildOnHost(builder, 'the node image', buildThere));
   const tag = (image && builtTag) ?? target.deployment.image.tag;
 
   const resultOf = (artifact: Artifact): Artifact => {
@@ -96,15 +100,21 @@ async function build(session: Session, builder: Server, unbuilt: readonly Artifa
   return built;
 }
 
-async function buildOnHost(builder: Server, packages: Target['packages']): Promise<string | null> {
+/** Resolves to `undefined` if the builder has built it. */
+async function buildCeph({ plan: { target }, environment }: Session, builder: Server): Promise<Artifact | undefined> {
+  environment.onDetail(`${target.buildCephHere === undefined ? `${builder.label}: ` : ''}building Ceph from Debian's packages`);
+  return (await target.buildCephHere?.()) ?? buildOnHost(builder, 'Ceph', () => builder.call('buildCeph').then(() => undefined));
+}
+
+async function buildOnHost<Result>(builder: Server, subject: string, work: () => Promise<Result>): Promise<Result> {
   const missing = await builder.findMissing(buildTools.map(({ provides }) => provides));
   const tools = buildTools.filter(({ provides }) => missing.includes(provides)).map(({ name }) => name);
   try {
     if (tools.length > 0) await builder.installPackages(tools);
-    return await builder.call('build', packages, process.env['GOPROXY'] ?? null);
+    return await work();
   } catch (cause) {
     if (hasCode(cause, 'REGENT_HOST_LOST') || hasCode(cause, 'REGENT_USAGE')) throw cause;
-    throw new MachineError(`cannot build the node image: ${errorMessageOf(cause)}`, {
+    throw new MachineError(`cannot build ${subject}: ${errorMessageOf(cause)}`, {
       cause,
       next: 'If the servers cannot reach its sources, run `./regent image --config FILE` as root here, then deploy again.',
     });

@@ -4,7 +4,7 @@ import { createHash } from 'node:crypto';
 import { createReadStream, existsSync, readFileSync, statSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { exitOf } from '../../../util/process.ts';
-import { etcdArtifactPath, etcdPrograms, imageArtifactPath, imageFile } from '../artifact-paths.ts';
+import { cephArtifactPath, etcdArtifactPath, etcdPrograms, imageArtifactPath, imageFile } from '../artifact-paths.ts';
 import type { Target } from '../plan/target.ts';
 import type { Archive, Artifact } from '../server.ts';
 import { MachineError } from '../../../domain/errors.ts';
@@ -14,6 +14,7 @@ import { filesUnder, idOf, moduleFiles, modulesIdOf, nodeFiles, ownFiles, pageFi
 import { commandVersion } from '../../../host/versions/manifest.ts';
 import type { Manifest } from '../../../host/versions/manifest.ts';
 import { cacheDirectory, nodeImage } from '../../../host/image/image.ts';
+import { cephRootName, provideCeph } from '../../../storage/ceph/programs.ts';
 import { provideImage } from '../../../host/image/provide.ts';
 
 /** tar options that normalize owners and modes, so that services under other accounts can read the files whatever this user's umask. */
@@ -93,6 +94,18 @@ export function localBuilder(packages: Target['packages']): Target['buildHere'] 
     const { tag, path } = await provideImage(undefined, packages, (_, work) => work());
     return { tag, artifacts: [etcdArtifact(), imageArtifact(tag, path)] };
   };
+}
+
+/** The hosts' own copy comes first, so that a new host gets the same build as the others. */
+export function cephArtifact(onHosts: readonly string[]): Artifact {
+  const [path, folder] = [cephArtifactPath(), join(cacheDirectory(), cephRootName())];
+  return existsSync(folder) && !onHosts.includes(path) ? folderArtifact(path, folder) : { ...absentArtifact(path), sizeMib: 150 };
+}
+
+/** Like `localBuilder`, for Ceph. */
+export function localCephBuilder(): Target['buildCephHere'] {
+  if (process.getuid?.() !== 0 || !existsSync('/usr/bin/mmdebstrap')) return undefined;
+  return async () => folderArtifact(cephArtifactPath(), await provideCeph(cacheDirectory(), () => undefined));
 }
 
 /** A Mesos or Calico package as an artifact, named after its content. `null` if the path has no files. */

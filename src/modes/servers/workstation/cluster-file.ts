@@ -95,6 +95,8 @@ export function requireDeployable(file: ClusterFile): void {
   for (const [flag, next] of Object.entries(inapplicable)) if (flag in values) refuse(file, flag, 'does not apply to a deployment', next);
   if (settings.storage === replicated)
     refuse(file, 'storage', 'replicated is only for `up`', 'Remove the key: servers replicate by default.');
+  if (settings.storageSize !== undefined && settings.storage !== undefined)
+    refuse(file, 'storage-size', 'cannot be combined with storage', "Remove the key: it sizes only Regent's own storage.");
   if (settings.egressMode === 'routed' && !canRoute(settings))
     refuse(
       file,

@@ -1,7 +1,7 @@
 /** The part that `deploy`, `upgrade` and `restore` share: plan, progress and the run of the statechart. */
 import { setTimeout as delay } from 'node:timers/promises';
 import { getTokens } from '../../../api/routes/access.ts';
-import { controlHosts, type Secrets } from '../deployment.ts';
+import { controlHostCount, controlHosts, type Secrets } from '../deployment.ts';
 import { parts } from '../parts.ts';
 import { hostPaths } from '../paths.ts';
 import { describePlan } from '../plan/describe.ts';
@@ -79,7 +79,8 @@ export function converge(file: ClusterFile, options: Options, output: Output, re
         const onHosts = fleet.listed.flatMap(({ facts }) => facts.artifacts);
         const known = { record, onHosts, secrets: { ...backup?.files, ...fleet.secrets }, restored: backup };
         const used = fleet.listed.flatMap(({ facts }) => usedNetworks(facts));
-        const target = await resolveTarget({ ...known, usedNetworks: used, file, prefersLocalImage, warn, onDetail: environment.onDetail });
+        const freeMib = Math.min(...fleet.listed.slice(0, controlHostCount).map(({ facts }) => facts.freeMib.store));
+        const target = await resolveTarget({ ...known, freeMib, usedNetworks: used, file, prefersLocalImage, warn, onDetail: environment.onDetail });
         if (record?.state === 'running') {
           const { name, hosts } = record.deployment;
           const route = { ...file.settings, hosts: hosts.map(({ ssh }) => ssh), known: undefined };

@@ -10,7 +10,7 @@ import { fileFlags } from '../../../adapters/backup/host-files.ts';
 import { isFile } from '../../../util/files.ts';
 import { parseNotifyConfig } from '../../../adapters/notify/destinations.ts';
 import { readSettingFile } from '../../../adapters/setting-files.ts';
-import { imageArtifactPath, imageOnHosts } from '../artifact-paths.ts';
+import { cephArtifactPath, imageArtifactPath, imageOnHosts } from '../artifact-paths.ts';
 import { controlHostCount, type Engine, type Secrets } from '../deployment.ts';
 import { fromBase64 } from '../facts.ts';
 import { hostPaths } from '../paths.ts';
@@ -27,7 +27,7 @@ import { cacheDirectory, nodeImage, packagesOf } from '../../../host/image/image
 import { readRequirements } from '../../../host/image/requirements-file.ts';
 import { refuseUnsupported, warnOfUnsupported } from '../../../host/image/unsupported.ts';
 import { imageArchive } from '../../../host/image/provide.ts';
-import { absentArtifact, etcdArtifact, imageArtifact, localBuilder, programArtifacts } from './artifacts.ts';
+import { absentArtifact, cephArtifact, etcdArtifact, imageArtifact, localBuilder, localCephBuilder, programArtifacts } from './artifacts.ts';
 import { refuse } from './cluster-file.ts';
 import { resolveEnginePackage, type PackageRequest } from './engine-package.ts';
 import { egressModeFor } from '../plan/egress-mode.ts';
@@ -35,6 +35,7 @@ import { chooseNetworks, ownNetworks } from '../plan/networks.ts';
 import { listedNetworks } from '../../../adapters/egress/listed-networks.ts';
 import { hiddenDestinationWarnings } from '../../../domain/egress/own-networks.ts';
 import { requireOpenableHostPorts } from '../../../domain/settings/host-ports.ts';
+import { storeMibFor } from '../../../storage/ceph/needs.ts';
 import { requireUpgradable } from '../../../operations/upgrade-plan.ts';
 import { stillApplied, type KeptSettings } from './kept-settings.ts';
 
@@ -45,6 +46,8 @@ export interface TargetRequest extends Pick<Fleet, 'record' | 'secrets'>, Packag
   readonly restored?: KeptSettings | undefined;
   /** The networks that the hosts use. */
   readonly usedNetworks?: readonly string[];
+  /** The least free space that a control host has for its storage replica. */
+  readonly freeMib?: number;
   readonly warn: (message: string) => void;
 }
 
@@ -64,9 +67,10 @@ export async function resolveTarget(request: TargetRequest): Promise<Target> {
   const { file, record } = request;
   const { name, floatingAddress = 'none', httpsPort, apiPort, meshPort, meshNetwork } = file.settings;
   const paths = hostPaths(name);
-  // A release without logins does not have this format, and so refuses to take over.
+  const hasCeph = file.settings.storage === undefined;
+  // A release without logins or CephFS does not have its format, and so refuses to take over.
   const release = {
-    formats: { ...onServers(formats), ...(file.settings.logins === true && { logins: 1 }) },
+    formats: { ...onServers(formats), ...(file.settings.logins === true && { logins: 1 }), ...(hasCeph && { ceph: 1 }) },
     etcdMinor: etcdMinorOf(installationRoot),
   };
   requireCompatible(request, release);
@@ -92,6 +96,7 @@ export async function resolveTarget(request: TargetRequest): Promise<Target> {
   const mesos = await chooseEngine(request, 'mesos');
   const calico = await chooseEngine(request, 'calico');
   for (const warning of hiddenDestinationWarnings(listed, ownNetworks({ ...networks, calico: calico.engine }))) request.warn(warning);
+  const storeMib = storeMibFor(file.settings.storageSize, record?.deployment.ceph?.storeMib, request.freeMib ?? 0);
   const values = Object.entries(file.values)
     .filter(([flag]) => !workstationOnly.includes(flag))
     .map(([flag, value = '']) => [flag, `file/${flag}` in secrets ? join(paths.config, 'files', flag) : value] as const);
@@ -101,7 +106,8 @@ export async function resolveTarget(request: TargetRequest): Promise<Target> {
     secrets,
     program: programArtifacts(),
     buildHere: localBuilder(image.packages),
-    artifacts: [etcdArtifact(), artifact, ...mesos.artifacts, ...calico.artifacts],
+    buildCephHere: localCephBuilder(),
+    artifacts: [etcdArtifact(), artifact, ...(hasCeph ? [cephArtifact(request.onHosts ?? [])] : []), ...mesos.artifacts, ...calico.artifacts],
     deployment: {
       id: record?.deployment.id ?? randomUUID(),
       name,
@@ -113,6 +119,7 @@ export async function resolveTarget(request: TargetRequest): Promise<Target> {
       mesos: mesos.engine,
       calico: calico.engine,
       image: imageOnHosts(paths, tag),
+      ...(hasCeph && { ceph: { folder: join(paths.install, cephArtifactPath()), storeMib } }),
       ...(egressMode === 'routed' && { egressMode }),
       ...(Object.keys(applied).length > 0 && { applied }),
       values: Object.fromEntries(values),
@@ -124,7 +131,7 @@ function requireCompatible({ record }: TargetRequest, release: Target['release']
   if (record === null) return;
   const next = 'Take a backup, run `./regent undeploy FILE`, which keeps the data, and deploy again.';
   if (record.state === 'running') requireUpgradable(record.deployment.name, record.deployment.version, next);
-  const supported = { id: commandVersion(), ...release, formats: { ...formats, logins: 1 } };
+  const supported = { id: commandVersion(), ...release, formats: { ...formats, logins: 1, ceph: 1 } };
   const deployed = { id: record.deployment.version, ...record.release, formats: onServers(record.release.formats) };
   const strategy = chooseStrategy(deployed, supported, []);
   if (strategy === 'restart' && record.state === 'running')

@@ -6,6 +6,7 @@ import { stringify } from 'yaml';
 import type { Verification } from '../../../../src/api/routes/diagnostics.ts';
 import { defaultSocketPath } from '../../../../src/api/socket-path.ts';
 import { hostPaths, unitName } from '../../../../src/modes/servers/paths.ts';
+import type { DeploymentStatus, HostReport } from '../../../../src/domain/monitoring/host-health.ts';
 import type { ClusterStatus } from '../../../../src/domain/monitoring/status.ts';
 import { limits } from '../../../../src/machines/shared/limits.ts';
 import { type CommandResult } from '../../../../src/util/process.ts';
@@ -120,12 +121,15 @@ export class DeployedCluster {
 
   /** Waits until any one server may fail again. */
   async redundant(): Promise<void> {
-    const gluster = `${hostPaths(this.name).config}/gluster`;
-    const script = `${gluster} volume heal $(${gluster} volume list) info summary`;
     let summary = '';
     const isHealed = async (): Promise<boolean> => {
-      summary = (await (await this.activeDaemon())?.server.host.sh(script).catch(String)) ?? 'no active daemon';
-      return summary.match(/^Total Number of entries: 0$/gm)?.length === 3;
+      const { stdout, stderr } = await this.attempt('status', '--json');
+      const { deployment } = JSON.parse(stdout || '{}') as { readonly deployment?: DeploymentStatus };
+      const reports = deployment?.hosts.map(({ report }) => report) ?? [];
+      summary = `${JSON.stringify(reports)} ${stderr}`;
+      const isMounted = (report: HostReport | null): boolean =>
+        report?.services.some(({ name, state }) => name === 'share' && state === 'active') === true;
+      return reports.filter((report) => report?.brick?.isOnline && report.brick.pendingHeals === 0 && isMounted(report)).length === 3;
     };
     await this.healthy();
     await until('the storage is healed', isHealed, 120_000, 1_000).catch((cause: unknown) => {

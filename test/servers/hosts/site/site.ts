@@ -1,6 +1,8 @@
 /** Servers that share only a network and one folder, and a workstation that logs in to them as a sudo user. */
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
+import { cacheDirectory } from '../../../../src/host/cache.ts';
+import { provideCeph } from '../../../../src/storage/ceph/programs.ts';
 import { shareCpu, TestHost, type HostOptions } from '../test-host.ts';
 import { Network, routerAddress, siteAddress } from './network.ts';
 import { Workstation } from './workstation.ts';
@@ -34,6 +36,8 @@ export class Site {
 
   static async start(size = 3, options: ServerOptions = {}): Promise<Site> {
     await shareCpu();
+    // A site is offline.
+    await provideCeph(cacheDirectory(), () => undefined);
     const network = await Network.create();
     const site = new Site(network, new Workstation(await network.addClient(2)), options);
     try {
