@@ -1,7 +1,6 @@
 #!/bin/bash
 # probe-storage [--sweep] [WRAPPER…]: writes and reads a file among the notebooks. --sweep also removes stale probe files.
-# Runs as the notebook user, because root can write where that user cannot. Paths are relative, because each component costs a lookup on
-# every replica.
+# Runs as the notebook user, because root can write where that user cannot. Paths are relative, because each component costs a lookup.
 stale=keep
 if [ "${1-}" = --sweep ]; then stale=delete && shift; fi
 exec "$@" chpst -u regent:regent sh -s $stale <<'PROBE'
@@ -14,7 +13,10 @@ if [ -d /mnt/regent/notebook-dir ]; then
   folder=/shared/.jupyter
 fi
 # `ls` reports the reason, which `cd` omits.
-cd $folder || { ls $folder/. >/dev/null; exit 1; }
+cd $folder || {
+  if [ "$(stat -L -c %a /shared)" = 0 ]; then echo 'the share is not mounted' >&2; else ls $folder/. >/dev/null; fi
+  exit 1
+}
 [ "$1" = keep ] || find . -maxdepth 1 -name '.probe-*' -mmin +1 -delete
 read -r id < /proc/sys/kernel/hostname
 file=.probe-$id-$$

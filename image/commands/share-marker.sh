@@ -8,11 +8,14 @@
 export LC_ALL=C
 seen=/run/regent/marker-seen
 
+# While Regent's own storage is unmounted, its mount point has mode 000, which does not stop root.
+is_unmounted() { [ "$(stat -L -c %a /shared)" = 0 ]; }
+
 # A lookup also fails while the share reconnects, so only a definite answer means that a file is absent.
 look_up() {
   case $(stat -c found -- "$1" 2>&1) in
     found) echo present ;;
-    *'No such file or directory' | *'Not a directory') echo absent ;;
+    *'No such file or directory' | *'Not a directory') ! is_unmounted && echo absent ;;
     *) return 1 ;;
   esac
 }
@@ -33,6 +36,7 @@ may_be_remounting() { [ -n "$(find "$seen" -newermt '30 seconds ago')" ] && [ ! 
 run() {
   local command=$1 file reading
   shift
+  ! is_unmounted || return
   # The notebook user may plant links in the share, so root creates only new files.
   set -o noclobber
   case $command in

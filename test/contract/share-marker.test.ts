@@ -1,7 +1,7 @@
 // @tags ci linux
 /** The script that looks for the share's marker, on folders that are not a healthy share. */
 import assert from 'node:assert/strict';
-import { chmodSync, chownSync, existsSync, mkdirSync, mkdtempSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
+import { chmodSync, chownSync, existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { describe, test, type TestContext } from 'node:test';
@@ -68,6 +68,20 @@ describe("the share's marker", { skip: process.getuid?.() !== 0 && 'needs root' 
     const past = new Date(Date.now() - 60_000);
     utimesSync(join(runFolder, 'marker-seen'), past, past);
     assert.equal(await run(['read', marker]), 'absent');
+  });
+
+  test('a mount point with mode 000 is an unavailable share, and root writes nothing there', async (t) => {
+    const container = newContainer(t);
+    unmount(container);
+    chmodSync(container.share, 0);
+    for (const args of [
+      ['read', marker, 'prepare'],
+      ['mark', marker],
+      ['probe', '/shared/probe'],
+      ['find', '/shared/notebooks'],
+    ])
+      assert.equal(await container.run(args), 'unknown', args[0]);
+    assert.deepEqual(readdirSync(container.share), []);
   });
 
   test('a new container finds an empty mount point at once, and writes nothing there', async (t) => {

@@ -5,7 +5,7 @@ import { connect, type SshOptions } from '../ssh/connection.ts';
 import { acrossReload } from '../ssh/reload.ts';
 
 const program = '/usr/lib/regent/python/regent_backup.py';
-/** Failures that another attempt avoids. GlusterFS and NFS can fail a read of a file that another client replaces at that moment. */
+/** Failures that another attempt avoids. A network file system can fail a read of a file that another client replaces at that moment. */
 const replacedMeanwhile = /(: Stale file handle|^the packages changed while they were read)$/;
 
 /**

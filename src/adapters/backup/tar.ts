@@ -7,7 +7,7 @@ import { pipeline } from 'node:stream/promises';
 import { RegentError } from '../../domain/errors.ts';
 import { exitOf } from '../../util/process.ts';
 
-/** Attributes of other namespaces could give a program capabilities, or confuse GlusterFS. */
+/** Attributes of other namespaces could give a program capabilities, or change the layout and quotas of CephFS. */
 const metadata = ['--numeric-owner', '--xattrs', '--xattrs-include=user.*', '--xattrs-include=system.posix_acl_*'];
 /** Each write to the share is a round trip, and tar's default size is 10 KiB. */
 const largeRecords = '--record-size=1M';

@@ -8,7 +8,7 @@ export interface DaemonReport {
   readonly jobs?: { readonly failing: number; readonly names: readonly string[]; readonly isBlocked: boolean };
 }
 
-/** The bricks of the share. `null` if the operator provides the share, and `unknown` if they could not be probed. */
+/** The replicas of the share. `null` if the operator provides the share, and `unknown` if they could not be probed. */
 export type Replicas = { readonly online: number; readonly total: number } | 'unknown' | null;
 
 export const replicasOf = (areOnline: readonly boolean[]): Replicas => ({

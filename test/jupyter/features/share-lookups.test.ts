@@ -32,7 +32,7 @@ describe("Jupyter's requests on the share", { skip: noNode }, () => {
   }
 
   // Release 0.3.0 made 34, 22 and 29.
-  for (const [request, limit] of Object.entries({ save: 18, 'save with history': 16, 'save on GlusterFS': 15, open: 8, checkpoint: 20 }))
+  for (const [request, limit] of Object.entries({ save: 18, 'save with history': 16, open: 8, checkpoint: 20 }))
     test(`${request} resolves at most ${limit} paths`, () => {
       const calls = callsOf(request).filter((line) => /"\/(shared|mnt\/regent\/share)\//.test(line));
       assert.ok(calls.length > 0 && calls.length <= limit, `${calls.length}:\n${calls.join('\n')}`);
@@ -42,6 +42,5 @@ describe("Jupyter's requests on the share", { skip: noNode }, () => {
     const syncsOf = (request: string): string[] => callsOf(request).flatMap((line) => /^\d+ +(fsync|rename)\w*\(/.exec(line)?.[1] ?? []);
     for (const request of ['save', 'save with history', 'checkpoint'])
       assert.deepEqual(syncsOf(request), ['fsync', 'rename', 'fsync', 'fsync']);
-    assert.deepEqual(syncsOf('save on GlusterFS'), ['fsync', 'rename', 'fsync']);
   });
 });

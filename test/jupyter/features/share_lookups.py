@@ -3,7 +3,6 @@
 import asyncio
 import os
 from pathlib import Path
-from unittest.mock import patch
 
 from nbformat.sign import NotebookNotary
 from regent_jupyter.contents.manager import AtomicContentsManager
@@ -46,12 +45,6 @@ async def main() -> None:
     await save("third", versioned)
     mark("save with history")
     await save("fourth", versioned)
-    mark("setup")
-    device = os.stat(ROOT).st_dev
-    mounts = f"90 80 {os.major(device)}:{os.minor(device)} / /mnt/regent/share rw - fuse.glusterfs host:/share rw\n"
-    with patch("pathlib.Path.read_bytes", return_value=mounts.encode()):
-        mark("save on GlusterFS")
-        await save("fifth", versioned)
     mark("end")
 
 

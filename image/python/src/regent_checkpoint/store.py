@@ -97,7 +97,7 @@ class Store:
         if len(data) > SMALL_SNAPSHOT_BYTES and name == "snapshot":
             _outlasting_outage(lambda: self._require_free(len(data)))
         _outlasting_outage(lambda: self._replace(name, data))
-        # This commits the rename. GlusterFS ignores the sync of a directory.
+        # This commits the rename. Some network file systems ignore the sync of a directory.
         with suppress(OSError):
             _sync(self._data / name)
 
@@ -206,7 +206,7 @@ def _overwrite(path: Path, data: bytes) -> None:
 
 
 def _write(path: Path, data: bytes | memoryview, sync: bool = False) -> None:
-    """Creates the folder if it is missing. A file object would cost two more round trips to the bricks."""
+    """Creates the folder if it is missing. A file object would cost two more requests to the share."""
     try:
         descriptor = os.open(path, os.O_WRONLY | os.O_CREAT, 0o600)
     except FileNotFoundError:

@@ -9,7 +9,10 @@ from unittest.mock import patch
 import pytest
 from tornado.web import HTTPError
 
+from regent_jupyter.container import share
 from regent_jupyter.contents.manager import AtomicContentsManager
+from regent_jupyter.versions.errors import http_errors
+from regent_jupyter.versions.files import is_unusable
 
 
 async def checkpoint_once(manager):
@@ -35,7 +38,7 @@ OPERATIONS = {
 
 
 @contextmanager
-def failing_lookup(file, number):
+def failing_lookup(file, number, code):
     """Fails one lookup of the file, and lets the block fail after that. Yields the list of the file's lookups."""
     lookups = []
 
@@ -44,7 +47,7 @@ def failing_lookup(file, number):
             if str(path) == str(file):
                 lookups.append(path)
                 if len(lookups) == number:
-                    raise OSError(errno.ENOTCONN, "injected")
+                    raise OSError(code, "injected")
             return real(path, **options)
 
         return call
@@ -57,14 +60,26 @@ def failing_lookup(file, number):
                 raise
 
 
+@pytest.fixture
+def mount_point(tmp_path_factory, monkeypatch):
+    """As it is while the share is unmounted."""
+    folder = tmp_path_factory.mktemp("mount-point")
+    monkeypatch.setattr(share, "SHARE", str(folder))
+    folder.chmod(0)
+    yield folder
+    folder.chmod(0o700)
+
+
+@pytest.mark.usefixtures("mount_point")
+@pytest.mark.parametrize("code", [errno.ENOTCONN, errno.ESHUTDOWN, errno.EACCES])
 @pytest.mark.parametrize("name", OPERATIONS)
-async def test_a_failed_lookup_does_not_make_an_operation_replace_an_existing_file(notebooks, name):
+async def test_a_failed_lookup_does_not_make_an_operation_replace_an_existing_file(notebooks, name, code):
     manager, file = AtomicContentsManager(root_dir=str(notebooks)), notebooks / name
     file.parent.mkdir(exist_ok=True)
     file.write_text("work")
     (notebooks / "a.txt").write_text("source")
     for number in itertools.count(1):
-        with failing_lookup(file, number) as lookups:
+        with failing_lookup(file, number, code) as lookups:
             await OPERATIONS[name](manager)
         assert lookups
         assert file.read_text() == "work", number
@@ -82,3 +97,14 @@ async def test_a_file_is_not_reported_as_missing_while_the_share_is_unmounted(no
     with pytest.raises(HTTPError) as unmounted:
         await manager.get(path)
     assert (missing.value.status_code, unmounted.value.status_code) == (404, 500)
+
+
+@pytest.mark.parametrize(("mode", "status"), [(0, 500), (0o755, 403)])
+def test_a_denied_access_is_an_outage_only_while_the_share_is_unmounted(notebooks, mount_point, mode, status):
+    mount_point.chmod(mode)
+    denied = OSError(errno.EACCES, "injected", str(notebooks / "a.txt"))
+    for converting in (AtomicContentsManager(root_dir=str(notebooks)).perm_to_403(), http_errors("save")):
+        with pytest.raises(HTTPError) as raised, converting:
+            raise denied
+        assert raised.value.status_code == status
+    assert is_unusable(denied) == (status == 403)

@@ -68,7 +68,7 @@ export function statusCases(current: () => World): void {
     await page.setViewportSize({ width: 1280, height: 1200 });
   });
 
-  test('the status shows a dead brick and a dead daemon, and claims no health that the daemon has not reported', async (t) => {
+  test('the status shows a dead replica and a dead daemon, and claims no health that the daemon has not reported', async (t) => {
     const { fleet } = current();
     t.after(() => keepReporting(healthy));
     const healthWith = async (change: Partial<DaemonReport>): Promise<string> => {

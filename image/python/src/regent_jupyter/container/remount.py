@@ -17,7 +17,8 @@ from collections.abc import Callable
 from contextlib import suppress
 from pathlib import Path
 
-from .stale_mount import MOUNTINFO, SHARE, StaleProcess, mounts, remounted_data_path, stale_processes, stale_target
+from .share import SHARE, is_outage
+from .stale_mount import MOUNTINFO, StaleProcess, mounts, remounted_data_path, stale_processes, stale_target
 
 RETRY_S = 0.1
 # Time for processes to recover by themselves, and to close the files of a failed operation.
@@ -53,9 +54,9 @@ def _reenter_working_directory() -> None:
     while cwd := stale_target("/proc/self/cwd", mounts()):
         try:
             os.chdir(cwd)
-        except (FileNotFoundError, NotADirectoryError, PermissionError):
-            return
-        except OSError:
+        except OSError as error:
+            if isinstance(error, FileNotFoundError | NotADirectoryError | PermissionError) and not is_outage(error):
+                return
             time.sleep(RETRY_S)
 
 

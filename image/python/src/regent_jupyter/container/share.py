@@ -1,9 +1,13 @@
-"""The state of the share. A dead mount makes every file look missing until it is mounted again."""
+"""The state of the share. While its mount is dead or absent, every file looks missing or forbidden."""
 
 import errno
 import os
+import stat
 import time
+from collections.abc import Generator
+from contextlib import contextmanager
 
+SHARE = "/mnt/regent/share"
 HOME = "/shared/home"
 # With `notebook-dir`, a folder of the host is mounted here, and /shared/notebooks links to it. Otherwise it does not exist.
 NOTEBOOK_DIR = "/mnt/regent/notebook-dir"
@@ -11,12 +15,32 @@ NOTEBOOK_DIR = "/mnt/regent/notebook-dir"
 NOTEBOOK_DIR_DESCRIPTION = f"{NOTEBOOK_DIR}.json"
 # Exists while a local cluster blocks the users' writes to a full disk (src/modes/local/share/write-block.ts).
 DISK_FULL = "/mnt/regent/disk-full"
-OUTAGES = {errno.ENOTCONN, errno.ECONNABORTED, errno.EIO, errno.ESTALE}
+# An evicted CephFS client fails with ESHUTDOWN until it is killed.
+DEAD_MOUNT = {errno.ENOTCONN, errno.ESHUTDOWN, errno.ECONNABORTED, errno.ESTALE}
+OUTAGES = {*DEAD_MOUNT, errno.EIO}
 RETRY_S = 0.25
 
 
 def is_outage(error: BaseException) -> bool:
-    return isinstance(error, OSError) and error.errno in OUTAGES
+    """Whether the share has failed as a whole. Call it promptly: the meaning of EACCES depends on the current mount."""
+    return isinstance(error, OSError) and (error.errno in OUTAGES or (error.errno == errno.EACCES and _is_unmounted()))
+
+
+def _is_unmounted() -> bool:
+    """The bare mount point of Regent's own storage has mode 000."""
+    try:
+        return stat.S_IMODE(os.stat(SHARE).st_mode) == 0
+    except OSError as error:
+        return error.errno in OUTAGES
+
+
+@contextmanager
+def suppress_unless_outage(*kinds: type[Exception]) -> Generator[None]:
+    try:
+        yield
+    except kinds as error:
+        if is_outage(error):
+            raise
 
 
 def reserved_bytes() -> int:

@@ -5,13 +5,13 @@ path, but working directories, open files and memory mappings stay on the old mo
 `main` prints one line for each such process of the calling user.
 """
 
-import errno
 import os
 from contextlib import suppress
 from pathlib import Path
 from typing import NamedTuple
 
-SHARE = "/mnt/regent/share"
+from .share import DEAD_MOUNT, SHARE
+
 DATA = "/mnt/regent/data/"
 MOUNTINFO = "/proc/self/mountinfo"
 
@@ -49,11 +49,11 @@ def stale_target(link: str, mounted: list[Mount]) -> str | None:
         descriptor = os.open(link, os.O_PATH)
         try:
             mount_id = mount_id_of(descriptor)
-            # A live mount is never accessed: it can block, or fail only until its bricks are back.
+            # A live mount is never accessed: it can block, or fail only until its servers are back.
             if mount_id not in {mount.id for mount in mounted} and not _last_paths.get(mount_id, "").startswith(DATA):
                 os.fstatvfs(descriptor)
         except OSError as error:
-            if error.errno in (errno.ENOTCONN, errno.ECONNABORTED, errno.ESTALE):
+            if error.errno in DEAD_MOUNT:
                 # The kernel shows a path on a detached mount relative to the root of that mount.
                 return SHARE + os.readlink(link).removesuffix(" (deleted)")
         finally:

@@ -102,7 +102,7 @@ def grant_exactly(file: File, status: os.stat_result, access: Access, may_have_a
             _set_acl(file, DEFAULT_ACL, access.default_acl)
         if access.acl or may_have_acl:
             _set_acl(file, ACL, access.acl)
-        # On the share, a chmod is a transaction on all bricks.
+        # On the share, a chmod is a request to the metadata server.
         if access.acl or access.mode != stat.S_IMODE(status.st_mode):
             os.chmod(file, access.mode)
         return True

@@ -13,11 +13,9 @@ from contextlib import contextmanager
 from functools import partial
 from typing import IO, Any, NamedTuple
 
-from regent_jupyter.container import name_cache
-from regent_jupyter.container.share import require_space
+from regent_jupyter.container.share import is_outage, require_space
 
 from .access import Access, access_from, attributes_of, grant, grant_exactly, set_user_attributes
-from .mounts import is_glusterfs
 from .staging import is_beside_target, retain, staged_path
 from .stream import Content, busy_error, copy_into, pieces_of, write_pieces
 from .trees import is_unchanged, os_error, rename_new, replace_unchanged, require_writable, status_of, sync_path
@@ -116,12 +114,10 @@ def commit(
     Raises OSError with EBUSY if another program keeps changing it.
     """
     written = os.fstat(descriptor := staged.fileno())
-    is_on_share = is_glusterfs(written.st_dev)
     if access:
         grant(descriptor, access)
     for attempt in range(ATTEMPTS):
         # The content that is kept, or checked, must be the one that is replaced.
-        name_cache.refresh(target)
         target, status = _follow_links(target)
         if status and not stat.S_ISREG(status.st_mode):
             return _write_to_device(staged.name, target, status)
@@ -133,26 +129,23 @@ def commit(
             if not (previous.is_in_place or is_beside_target(staged.name)):
                 retain(target)
         if check:
-            name_cache.refresh(target)
             check()
         if previous and previous.is_in_place:
             if _write_in_place(staged.name, written.st_size, previous):
                 return
             continue
-        if check and previous and not is_on_share:
+        if check and previous:
             if not replace_unchanged(staged.name, target, previous.status):
                 check()
                 break
         else:
             try:
-                # On the share, `rename_new` would only repeat the lookup above.
-                (os.replace if previous or is_on_share else rename_new)(staged.name, target)
+                (os.replace if previous else rename_new)(staged.name, target)
             except FileExistsError:
                 continue
-        # GlusterFS ignores fsync on a folder. On a brick's journaling file system, fsync on the file also commits its rename.
+        # Some network file systems ignore fsync on a folder, and commit a rename with its file.
         os.fsync(descriptor)
-        if not is_on_share:
-            sync_path(os.path.dirname(target))
+        sync_path(os.path.dirname(target))
         return
     raise busy_error()
 
@@ -166,7 +159,9 @@ def _prepare(staged: IO[Any], written: os.stat_result, target: str, status: os.s
     set_user_attributes(staged.fileno(), attributes)
     try:
         require_writable(os.path.dirname(target))
-    except PermissionError:
+    except PermissionError as error:
+        if is_outage(error):
+            raise
         return Previous(target, status, access, is_in_place=True, can_link=False)
     is_in_place = keeps_access and not grant_exactly(staged.fileno(), written, access, may_have_acl=is_beside_target(staged.name))
     return Previous(target, status, access, is_in_place, can_link=not is_in_place and status.st_nlink == 1)

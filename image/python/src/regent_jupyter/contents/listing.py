@@ -1,6 +1,6 @@
 """
 Listings and file models for Jupyter's contents API, with one lookup per entry. Jupyter itself resolves each entry's full path about ten
-times, and on the share every component of a path is a round trip to the bricks.
+times, and on the share every component of a path is a request to its client.
 """
 
 import ctypes
@@ -17,7 +17,7 @@ from datetime import UTC, datetime
 from itertools import batched
 from typing import Any, NamedTuple
 
-from regent_jupyter.container import name_cache
+from regent_jupyter.container.share import is_outage
 
 Model = dict[str, Any]
 
@@ -77,20 +77,20 @@ def list_folder(os_path: str, path: str, allow_hidden: bool, hide_globs: Sequenc
 
 def describe_file(os_path: str, path: str) -> Model | None:
     """The model without content of a regular file, or None for anything else."""
-    if (found := _look_up(_AT_FDCWD, os_path, is_fetched=not name_cache.is_enabled())) is None or not stat.S_ISREG(found.mode):
+    if (found := _look_up(_AT_FDCWD, os_path)) is None or not stat.S_ISREG(found.mode):
         return None
     return _model(path.rpartition("/")[2], path, found, os.access(os_path, os.W_OK))
 
 
-def _look_up(folder: int, name: str, is_fetched: bool = True) -> _Attributes | None:
+def _look_up(folder: int, name: str) -> _Attributes | None:
     """Returns the attributes of a folder's entry, or None if it is gone or unreadable."""
     result = ctypes.create_string_buffer(_STATX.size)
-    flags = _AT_SYMLINK_NOFOLLOW | (_AT_STATX_DONT_SYNC if is_fetched else 0)
-    if _libc.statx(folder, os.fsencode(name), flags, _STATX_BASIC_STATS, result) == 0:
+    if _libc.statx(folder, os.fsencode(name), _AT_SYMLINK_NOFOLLOW | _AT_STATX_DONT_SYNC, _STATX_BASIC_STATS, result) == 0:
         return _Attributes(*_STATX.unpack(result))
-    # A listing that silently lacks files is worse than an error.
-    if (code := ctypes.get_errno()) == errno.ENOTCONN:
-        raise OSError(code, os.strerror(code), name)
+    # A listing that silently lacks files is worse than an error. These two codes can concern a single entry.
+    error = OSError(code := ctypes.get_errno(), os.strerror(code), name)
+    if code not in (errno.EIO, errno.ESTALE) and is_outage(error):
+        raise error
     return None
 
 

@@ -2,7 +2,7 @@
 Jupyter's contents API with atomic writes. Jupyter's own manager truncates a file and rewrites it in place.
 
 A save renames on the event loop, so that this cannot fall between the stat and the open of a download. Several overrides only save
-lookups: without the cache, each component of each path is a round trip to the bricks.
+lookups: on the share, each component of each path is a request to its client.
 """
 
 import asyncio
@@ -23,7 +23,7 @@ from jupyter_server.services.contents.manager import copy_pat
 from tornado.web import HTTPError
 from traitlets import default
 
-from regent_jupyter.container.share import HOME, require_space
+from regent_jupyter.container.share import HOME, is_outage, require_space
 
 from . import stream
 from .access import Access, access_for_copy
@@ -60,7 +60,12 @@ class AtomicContentsManager(AsyncFileContentsManager):
         """Converts errors to HTTP 403 for a denied permission or read-only disk, and to 409 for a conflict with another program."""
         try:
             with super().perm_to_403(os_path):
-                yield
+                try:
+                    yield
+                except PermissionError as error:
+                    if is_outage(error):
+                        raise HTTPError(500, UNAVAILABLE) from error
+                    raise
         except OSError as error:
             if error.errno not in (errno.EROFS, errno.EEXIST, errno.EBUSY):
                 raise

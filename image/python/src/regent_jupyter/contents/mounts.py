@@ -11,7 +11,7 @@ Mount = tuple[int, str | None]
 
 
 def mount_of(path: str, device: int) -> Mount:
-    """Returns the mount of `path`, which is on `device`. A device that is mounted once, as GlusterFS is, costs no lookup of the path."""
+    """Returns the mount of `path`, which is on `device`. A device that is mounted once, as the share is, costs no lookup of the path."""
     if not (table := _table()) or len(_entries_of(device, table)) == 1:
         return device, None
     descriptor = os.open(path, os.O_PATH)
@@ -19,10 +19,6 @@ def mount_of(path: str, device: int) -> Mount:
         return device, mount_id_of(descriptor)
     finally:
         os.close(descriptor)
-
-
-def is_glusterfs(device: int) -> bool:
-    return any(b" - fuse.glusterfs " in entry for entry in _entries_of(device, _table()))
 
 
 def _table() -> list[bytes]:

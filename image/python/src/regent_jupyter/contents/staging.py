@@ -131,7 +131,7 @@ def staged_bytes() -> int:
     with suppress(FileNotFoundError):
         for name in os.listdir(STAGING):
             if name.startswith((UPLOAD_PREFIX, CHUNKS_PREFIX, _OWN_PREFIX)):
-                # An upload beside its target counts too, because even another file system may be on the disk of the bricks.
+                # An upload beside its target counts too, because even another file system may be on the share's disk.
                 with suppress(FileNotFoundError, NotADirectoryError, PermissionError):
                     total += os.stat(os.path.join(STAGING, name), follow_symlinks=name.startswith(CHUNKS_PREFIX)).st_size
     return total

@@ -56,7 +56,7 @@ def rename_new(source: str, target: str) -> None:
         return
     if (code := ctypes.get_errno()) != errno.EINVAL:
         raise os_error(code, target)
-    # GlusterFS lacks the flag. The kernel reports that only after it has found the name free.
+    # CephFS and NFS lack the flag. The kernel reports that only after it has found the name free.
     os.rename(source, target)
 
 

@@ -23,6 +23,7 @@ from pathlib import Path
 from typing import Any
 
 from regent_jupyter.container.settings import notebook_root
+from regent_jupyter.container.share import suppress_unless_outage
 
 Json = dict[str, Any]
 
@@ -75,7 +76,7 @@ def create(name: str, content: Json) -> bool:
             except FileNotFoundError:
                 target.parent.mkdir(0o700, exist_ok=True)
                 os.link(staged, target)
-            # GlusterFS makes a name durable with its file, and other file systems with its folder.
+            # Some network file systems make a name durable with its file, and the others with its folder.
             os.fsync(file.fileno())
             folder = os.open(target.parent, os.O_RDONLY)
             try:
@@ -183,7 +184,7 @@ def report_of(result: Path) -> Path:
 
 def is_report(path: Path) -> bool:
     """Returns whether a run has written this file. Raises OSError if the share is unavailable."""
-    with suppress(FileNotFoundError, NotADirectoryError, PermissionError):
+    with suppress_unless_outage(FileNotFoundError, NotADirectoryError, PermissionError):
         if stat.S_ISREG(path.lstat().st_mode):
             with open(path, "rb") as file:
                 return file.read(len(REPORT_START)) == REPORT_START

@@ -10,7 +10,7 @@ from typing import Any
 
 from IPython.core import interactiveshell
 
-from regent_jupyter.container.stale_mount import SHARE
+from regent_jupyter.container.share import SHARE
 from regent_jupyter.upstream.patch import replace
 
 

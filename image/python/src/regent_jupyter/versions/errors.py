@@ -6,6 +6,9 @@ from contextlib import contextmanager
 
 from tornado.web import HTTPError
 
+from regent_jupyter.container.share import is_outage
+from regent_jupyter.contents.paths import UNAVAILABLE
+
 from .objects import DamagedError
 
 STATUS_OF_ERRNO = {
@@ -23,4 +26,6 @@ def http_errors(action: str) -> Generator[None]:
     except DamagedError as error:
         raise HTTPError(410, f"Cannot {action}: the version has expired or is damaged") from error
     except OSError as error:
+        if is_outage(error):
+            raise HTTPError(500, UNAVAILABLE) from error
         raise HTTPError(STATUS_OF_ERRNO.get(error.errno or 0, 500), f"Cannot {action}: {error.strerror}") from error

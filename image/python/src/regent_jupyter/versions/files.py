@@ -4,12 +4,14 @@ import errno
 from collections.abc import Generator
 from contextlib import contextmanager
 
+from regent_jupyter.container.share import is_outage
+
 BLOCK_BYTES = 4096
 
 
 def is_unusable(error: OSError) -> bool:
     """Whether the store is full, or a user has locked it or put a file in its place. A retry would not help."""
-    return is_full(error) or isinstance(error, PermissionError | FileExistsError | NotADirectoryError)
+    return is_full(error) or (isinstance(error, PermissionError | FileExistsError | NotADirectoryError) and not is_outage(error))
 
 
 def is_full(error: BaseException | None) -> bool:

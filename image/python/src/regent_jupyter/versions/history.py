@@ -9,7 +9,7 @@ from functools import cache
 from typing import IO
 
 from regent_jupyter.container.author import author
-from regent_jupyter.container.share import is_outage
+from regent_jupyter.container.share import is_outage, suppress_unless_outage
 from regent_jupyter.contents.access import Access, access_of, attributes_of, decode, recorded_access
 from regent_jupyter.contents.aside import set_aside
 from regent_jupyter.contents.atomic import Previous
@@ -148,7 +148,7 @@ class History:
         """Returns the ids of the versions that have the file's current content."""
         file = os.path.join(self._root, path)
         same: set[int] = set()
-        with suppress(FileNotFoundError, NotADirectoryError, PermissionError, DamagedError):
+        with suppress_unless_outage(FileNotFoundError, NotADirectoryError, PermissionError, DamagedError):
             status = os.stat(file)
             alike = [each for each in versions if stat.S_ISREG(status.st_mode) and each.type == "file" and each.size == status.st_size]
             blob = name_of_file(file) if alike else ""

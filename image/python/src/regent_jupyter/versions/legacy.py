@@ -2,8 +2,8 @@
 
 import os
 import stat
-from contextlib import suppress
 
+from regent_jupyter.container.share import suppress_unless_outage
 from regent_jupyter.contents.trees import remove_if_present, status_of
 
 from .version import Version, is_live_checkpoint
@@ -19,7 +19,7 @@ def location(file: str) -> str:
 
 
 def versions(root: str, path: str) -> list[Version]:
-    with suppress(PermissionError):
+    with suppress_unless_outage(PermissionError):
         if (status := status_of(location(os.path.join(root, path)))) and stat.S_ISREG(status.st_mode):
             return [Version(ID, 0, path, "checkpoint", status.st_mtime, status.st_size, stat.S_IMODE(status.st_mode))]
     return []

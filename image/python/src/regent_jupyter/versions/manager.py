@@ -39,7 +39,7 @@ from .pairs import update_pair
 from .store import is_kept
 from .version import Version
 
-# A brick of GlusterFS notices free space within 5 s.
+# CephFS frees the space of a deleted file in the background, and reports it about 2 s later.
 ROOM_TIMEOUT_S, ROOM_RETRY_S = 6, 1
 
 

@@ -9,11 +9,11 @@ import os
 import sys
 import threading
 from collections.abc import Generator, Iterable, Iterator, Sequence
-from contextlib import contextmanager, suppress
+from contextlib import contextmanager
 from pathlib import Path
 
 from regent_jupyter.container import settings
-from regent_jupyter.container.share import reserved_bytes
+from regent_jupyter.container.share import reserved_bytes, suppress_unless_outage
 from regent_jupyter.contents.access import attributes_of, recorded_access
 from regent_jupyter.contents.staging import RETAIN_S, staged_bytes
 from regent_jupyter.contents.stream import Content
@@ -269,7 +269,7 @@ class Store:
         with unless_full():
             for version_id, entry in entries.items():
                 with _unless_unreadable(entry):
-                    with suppress(FileNotFoundError, PermissionError):
+                    with suppress_unless_outage(FileNotFoundError, PermissionError):
                         if version_id not in index.versions:
                             self.saves.pause()
                             found.append(self.read_version(version_id, incoming.path_of(entry), incoming.kind_of(entry), entry))
@@ -311,8 +311,8 @@ class Store:
 @contextmanager
 def _unless_unreadable(location: str) -> Generator[None]:
     """
-    Logs and suppresses an error that affects only one file. GlusterFS can fail a single file until it is healed, and JupyterLab opens no
-    document while the store fails.
+    Logs and suppresses an error that affects only one file. A network file system can fail a single file, and JupyterLab opens no document
+    while the store fails.
     """
     try:
         yield

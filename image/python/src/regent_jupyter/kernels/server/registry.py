@@ -51,10 +51,6 @@ class Registry:
     def has_roster(self) -> bool:
         return self._epoch is not None
 
-    @property
-    def may_run_kernels_elsewhere(self) -> bool:
-        return self._spreads or any(record["kind"] == "kernel" and record["host"] != self._own for record in self.records.values())
-
     async def open(self, roster: Json | None, root: str) -> None:
         """Adopts what earlier servers have left. Without a roster, this server manages only its own container."""
         if self._opening is None:

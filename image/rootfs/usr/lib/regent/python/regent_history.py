@@ -1,5 +1,5 @@
 """
-IPython's history across containers. IPython wants SQLite, whose locks do not hold on GlusterFS: so each kernel has a database of its
+IPython's history across containers. IPython wants SQLite, whose locks do not hold on every share: so each kernel has a database of its
 own on the container's disk, made from lines of text in the share, and each cell that ran is a line more of that text.
 """
 

@@ -41,6 +41,9 @@ def open_folder(names=FOLDERS):
     """The folder's descriptor. No link is followed, and a folder of another user is refused: what is in it could be anything."""
     at = os.open("/shared/", os.O_DIRECTORY)
     try:
+        # Root could write to the bare mount point, and would find no snapshot there.
+        if os.fstat(at).st_mode & 0o777 == 0:
+            raise OSError("the shared storage is not mounted")
         for name in names:
             try:
                 os.mkdir(name, 0o700, dir_fd=at)
@@ -118,7 +121,7 @@ def store(folder, key, taken, cluster, mark=""):
     after = [calendar.timegm(time.strptime(each["file"][:15], TAKEN)) + 1 for each in kept(folder, cluster)[:1]]
     name = f"{time.strftime(TAKEN, time.gmtime(max([time.time(), *after])))}Z-r{revision}-{cluster}-{code}{mark}.db"
     os.rename(unfinished, name, src_dir_fd=folder, dst_dir_fd=folder)
-    # The members' logs may be deleted next. GlusterFS commits a rename only with the file, and other file systems with the folder.
+    # The members' logs may be deleted next. Some file systems commit a rename only with the file, and others with the folder.
     with open(name, "rb", opener=within(folder, os.O_NOFOLLOW)) as renamed:
         os.fsync(renamed.fileno())
     # Some network file systems refuse this.

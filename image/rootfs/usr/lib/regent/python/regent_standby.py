@@ -81,10 +81,9 @@ def main():
     from regent_jupyter.versions import handlers as versions_handlers
     from regent_jupyter.server.acceptor import Acceptor
     from regent_jupyter.dashboards import handler as dashboards
-    from regent_jupyter.container import name_cache
     from regent_jupyter.data import routing as data_routing
     from regent_jupyter.logins import setup as logins
-    from regent_jupyter.server import culling, export, hold, visibility, warm_up
+    from regent_jupyter.server import culling, export, warm_up
     from regent_jupyter.jobs import handlers as jobs_handlers
     from regent_jupyter.reports import handlers as reports_handlers
     from regent_jupyter.kernels.server import setup
@@ -109,7 +108,7 @@ def main():
             super().init_server_extensions()
 
         def init_httpserver(self):
-            self._http_server = hold.HoldingServer(
+            self._http_server = login.TrackingServer(
                 logins.install(self), xheaders=self.trust_xheaders, max_body_size=self.max_body_size, max_buffer_size=self.max_buffer_size
             )
             self.io_loop.add_callback(self._stand_by)
@@ -156,8 +155,6 @@ def main():
                 writer.write(b"reloaded\n" if login.reload_token(self, self._http_server) else b"invalid configuration\n")
             if order == "serve" and is_awaited(asker):
                 login.reload_token(self, self._http_server)
-                if not self._is_serving:
-                    self._http_server.hold_requests(name_cache.wait_s(), exempt_path=f"{self.base_url}api/me")
                 await registry.open(roster, self.root_dir)
                 if is_awaited(asker):
                     writer.write(f"{await self._serve()}\n".encode())
@@ -184,7 +181,6 @@ def main():
                 self._acceptor = Acceptor(self._http_server, listeners, lambda: proof.read_proof(since))
                 staging.start_sweeping()
                 contents = self.web_app.settings["contents_manager"]
-                visibility.install(contents)
                 data_routing.install(self)
                 contents.reconciler.start()
                 contents.history.start_upkeep()
