@@ -6,9 +6,11 @@ export interface ShareSource {
   readonly folder: string;
   /** A command that makes `folder` readable, and then runs the command that follows it. */
   readonly wrapper: readonly string[];
+  /** rsync patterns of the storage's own files. */
+  readonly excluded?: readonly string[];
 }
 
-const preserved = ['--archive', '--hard-links', '--acls', '--xattrs', '--numeric-ids', '--open-noatime'];
+const preserved = ['--archive', '--hard-links', '--acls', '--xattrs', '--numeric-ids', '--open-noatime', '--modify-window=-1'];
 /** These attributes belong to the storage or the host, and no notebook can set them. `--acls` copies the ACLs. */
 const skipped = ['trusted.*', 'system.*', 'security.selinux'].map((pattern) => `--filter=-x ${pattern}`);
 /** Kills the whole process tree when this process dies, so that an interrupted copy never writes beside the next one. */
@@ -22,15 +24,16 @@ export async function copyShare(source: ShareSource, target: string): Promise<vo
 
 /** Reads both sides in full. @throws {MachineError} if they differ in anything that `copyShare` copies, except access times */
 export async function requireSameFiles(source: ShareSource, target: string): Promise<void> {
-  const listed = await rsync(source, target, ['--dry-run', '--checksum', '--delete', '--modify-window=-1', '--out-format=%i %n']);
+  const listed = await rsync(source, target, ['--dry-run', '--checksum', '--delete', '--out-format=%i %n']);
   const [first, ...others] = listed.split('\n').filter((line) => line !== '');
   if (first === undefined) return;
   // Each line starts with 11 characters that itemize the difference, and a space.
   throw new MachineError(`the copy differs in "${first.slice(12)}"${others.length === 0 ? '' : ` and ${others.length} more`}`);
 }
 
-async function rsync({ folder, wrapper }: ShareSource, target: string, options: readonly string[]): Promise<string> {
-  const args = [...contained, ...wrapper, 'rsync', ...preserved, ...skipped, ...options, `${folder}/`, `${target}/`];
+async function rsync({ folder, wrapper, excluded = [] }: ShareSource, target: string, options: readonly string[]): Promise<string> {
+  const filters = [...skipped, ...excluded.map((pattern) => `--exclude=${pattern}`)];
+  const args = [...contained, ...wrapper, 'rsync', ...preserved, ...filters, ...options, `${folder}/`, `${target}/`];
   const { exitCode, stdout, stderr } = await tryCommand('setpriv', args, { timeoutMs: Infinity });
   if (exitCode !== 0) throw new MachineError(stderr.trim().split('\n')[0] || `rsync exited with ${exitCode}`);
   return stdout;
