@@ -18,18 +18,11 @@ const oldPaths: ReadonlyMap<string, string> = new Map(
     ['bin/keep-forwarding.sh', 'targets/servers/parts/scripts/keep-forwarding.sh'],
     ['bin/renew-certificates.ts', 'deploy/parts/renew-main.ts'],
     ['bin/containers-cgroup.sh', 'deploy/parts/engines/containers-cgroup.sh'],
-    ...each(
-      ['configure-mesh.sh', 'enter-gluster.sh', 'keep-firewall.sh', 'mount-share.sh', 'start-gateway.sh'],
-      'bin',
-      'deploy/parts/scripts',
-    ),
+    ...each(['configure-mesh.sh', 'keep-firewall.sh', 'mount-share.sh', 'start-gateway.sh'], 'bin', 'deploy/parts/scripts'),
     ['bin/mesos-master.ts', 'embedded/mesos/master.ts'],
     ['bin/mesos-agent.ts', 'embedded/mesos/agent.ts'],
     ...each(['calico', 'calico-felix', 'calico-ipam'], 'bin/embedded-calico', 'embedded/calico/bin'),
     ['bin/keep_data_folders.py', 'provision/data-folders/keep_mounted.py'],
-    ['bin/keep-bricks.sh', 'provision/keep-bricks.sh'],
-    // The brick's supervisor runs these until it is restarted.
-    ...each(['__main__.py', 'rotate-logs.sh'], 'storage/gluster_guards', 'provision/gluster_guards'),
   ].map(([path, old]) => [`src/${path}`, `src/${old}`]),
 );
 

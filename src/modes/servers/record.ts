@@ -1,6 +1,7 @@
 /** What every host stores about its deployment. A step is recorded before it is taken, so that any workstation can resume it. */
 import { RegentError } from '../../domain/errors.ts';
 import { withoutRetired } from '../../domain/settings/retired.ts';
+import type { StoredCluster } from '../../ports/cluster-store.ts';
 import type { Deployment } from './deployment.ts';
 import { attempt } from '../../util/attempt.ts';
 
@@ -12,7 +13,7 @@ export interface DeploymentRecord {
   readonly serial: number;
   /**
    * `claimed`: some hosts may lack the record, and nothing is installed. `starting`: no user depends on the services yet. `running`:
-   * restarts wait for health. `stopped`: `undeploy` has saved the etcd keys.
+   * restarts wait for health. `stopped`: the etcd keys are saved, and the services are being removed, or are gone.
    */
   readonly state: 'claimed' | 'starting' | 'running' | 'stopped';
   readonly deployment: Deployment;
@@ -30,7 +31,12 @@ export interface DeploymentRecord {
   readonly imageInputs: string;
   /** An unfinished restore, with its next step. */
   readonly restore: { readonly backupId: string; readonly step: 'files' | 'secrets' | 'start' } | null;
+  /** An unfinished move from GlusterFS, with its next step. From `start` on, CephFS is the share. */
+  readonly move?: { readonly step: 'files' | 'start'; readonly orders?: Orders } | undefined;
 }
+
+/** The drains and the values of `scale` and `apply`, which a teardown erases from the daemon's store. */
+export type Orders = Pick<StoredCluster, 'commands' | 'rollout'>;
 
 export interface HostRecord extends DeploymentRecord {
   /** The index of the host that stores this copy. */

@@ -2,7 +2,9 @@
 import { isDeepStrictEqual } from 'node:util';
 import { createActor, fromPromise, toPromise, type PromiseActorLogic } from 'xstate';
 import { RegentError } from '../../domain/errors.ts';
-import { deploymentMachine, type Outline, type Position } from '../../machines/changes/deployment.machine.ts';
+import { deploymentMachine, type Course, type Outline, type Position } from '../../machines/changes/deployment.machine.ts';
+import { usesGlusterfs } from './from-glusterfs/plan.ts';
+import { compareFiles, controlGateways, copyFiles, findUsers, recordMove, shutdownOf, stopCluster } from './from-glusterfs/steps.ts';
 import { lockFleet } from './plan/fleet.ts';
 import type { Plan } from './plan/plan.ts';
 import { awaitOthers, finishPass, restartHost, startPass } from './steps/pass.ts';
@@ -32,7 +34,7 @@ export async function runDeployment(environment: Environment, { makePlan, approv
     fromPromise(({ input }) => {
       const phase = title?.(input) ?? '';
       if (phase !== '') onPhase(phase);
-      return work(input).catch((error: unknown) => Promise.reject((failure = error)));
+      return work(input).catch((error: unknown) => Promise.reject((failure ??= error)));
     });
   const removal = ({ stage }: Position): string =>
     session
@@ -43,7 +45,7 @@ export async function runDeployment(environment: Environment, { makePlan, approv
   const logic = deploymentMachine.provide({
     actors: {
       makePlan: step(
-        async () => outlineOf((session = new Session(environment, await makePlan()))),
+        async () => courseOf((session = new Session(environment, await makePlan()))),
         () => 'preflight',
       ),
       approvePlan: step(() => approve(session.plan)),
@@ -51,6 +53,21 @@ export async function runDeployment(environment: Environment, { makePlan, approv
       uploadToHosts: step(
         () => supply(session),
         () => 'packages and uploads',
+      ),
+      findUsers: step(() => findUsers(session)),
+      resumeService: step(() => controlGateways(session, 'start')),
+      awaitWork: step(
+        () => shutdownOf(session).awaitWork(),
+        () => 'kernels and jobs',
+      ),
+      suspendService: step(
+        () => controlGateways(session, 'stop'),
+        () => 'variables and etcd keys',
+      ),
+      saveState: step(() => shutdownOf(session).saveState()),
+      stopCluster: step(
+        () => stopCluster(session),
+        () => 'stop the cluster',
       ),
       vacateHosts: step(({ stage }) => vacate(session, stage), removal),
       recordStage: step(({ stage }) => recordStage(session, stage)),
@@ -62,6 +79,15 @@ export async function runDeployment(environment: Environment, { makePlan, approv
       awaitOthers: step(({ part, host }) => awaitOthers(session, part, host)),
       restartHost: step(({ part, host }) => restartHost(session, part, host)),
       finishPass: step(({ part }) => finishPass(session, part)),
+      copyFiles: step(
+        () => copyFiles(session),
+        () => 'copy the files to CephFS',
+      ),
+      compareFiles: step(
+        () => compareFiles(session),
+        () => 'compare the copy',
+      ),
+      recordMove: step(() => recordMove(session)),
       awaitJupyter: step(
         ({ stage }) => settle(session, stage),
         () => 'containers and Jupyter',
@@ -75,6 +101,11 @@ export async function runDeployment(environment: Environment, { makePlan, approv
   return actor.getSnapshot().hasTag('deployed') ? session : null;
 }
 
+function courseOf(session: Session): Course {
+  const { move, fleet } = session.plan;
+  return { outline: outlineOf(session), stopsCluster: usesGlusterfs(fleet.record), movesFilesAfter: move === null ? null : 'share' };
+}
+
 /**
  * The passes of each stage. A new version is applied host by host, unless it also adds hosts or parts that all others must learn of first.
  */
@@ -82,6 +113,7 @@ function outlineOf({ plan, record, environment }: Session): Outline {
   const parts = environment.parts.map(({ name }) => name);
   const isUpgrade =
     record.state === 'running' &&
+    plan.move === null &&
     !environment.isForced &&
     isDeepStrictEqual(record.settled?.parts, parts) &&
     [record, record.settled].some((each) => each?.deployment.version !== plan.target.deployment.version);

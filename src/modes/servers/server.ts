@@ -32,6 +32,8 @@ export interface Server {
   /** Returns the commands and absolute paths among `names` that do not exist on the server. */
   findMissing(names: readonly string[]): Promise<readonly string[]>;
   hasNeighbour(address: string): Promise<boolean>;
+  /** `null` if the GlusterFS brick is missing or emptied. */
+  measureBrick(folder: string): Promise<{ readonly mib: number; readonly files: number } | null>;
   /** Starts a program as root. `close` disconnects from it. */
   spawn(command: readonly string[]): ChildProcessWithoutNullStreams;
   /** Holds the cluster's lock until `close`. Returns the serial of the record, or 0 without one. */
@@ -42,7 +44,7 @@ export interface Server {
   download(artifact: Artifact): Archive;
   /** Calls the deployer, which runs from this command's version of Regent. */
   readonly call: Call;
-  /** Receives the progress of the deployer's build. */
+  /** Receives the progress of the deployer's build or evacuation. */
   onProgress?: (line: string) => void;
   /** Deletes the installation and the configuration. `withLogs` includes the logs of etcd's members, which a final snapshot replaces. */
   uninstall(options: { readonly withData: boolean; readonly withLogs?: boolean }): Promise<void>;

@@ -69,6 +69,11 @@ export class SshServer implements Server {
     return (await this.#ssh.run(script('find-neighbour', address))).includes('lladdr');
   }
 
+  async measureBrick(folder: string): ReturnType<Server['measureBrick']> {
+    const [, mib, files] = /^brick (\d+) (\d+)$/m.exec(await this.#ssh.run(script('measure-brick', folder), slowStep)) ?? [];
+    return mib === undefined ? null : { mib: Number(mib), files: Number(files) };
+  }
+
   spawn(command: readonly string[]): ChildProcessWithoutNullStreams {
     const session = this.#ssh.spawn(command);
     this.#sessions.push(session);

@@ -40,11 +40,13 @@ export async function undeployFleet(fleet: Fleet, { parts, program, withData, sa
       server.call('store', { ...record, state: 'stopped', serial: record.serial + 1, self: own.self }, secretsOf(own.self)),
     );
     await phase('containers', () => tearDown(servers));
-    await phase('services', async () => {
-      await inParallel(servers, (server) => server.call('removeUnwanted'));
-      // All hosts keep a part until none needs it, so that the share is unmounted while its replicas still run.
-      for (const { name } of parts.toReversed()) await inParallel(servers, (server) => server.call('remove', name));
-    });
+    await phase('services', () => removeParts(servers, parts));
   }
   await phase(withData ? 'programs and data' : 'programs', () => inParallel(all, ({ server }) => server.uninstall({ withData, withLogs })));
+}
+
+/** All hosts keep a part until none needs it, so that the share is unmounted while its replicas still run. */
+export async function removeParts(servers: readonly Server[], parts: readonly Part[]): Promise<void> {
+  await inParallel(servers, (server) => server.call('removeUnknown'));
+  for (const { name } of parts.toReversed()) await inParallel(servers, (server) => server.call('remove', name));
 }

@@ -1,17 +1,25 @@
 /** The model of the statechart that deploys to servers. */
 import assert from 'node:assert/strict';
-import { deploymentMachine } from '../../../src/machines/changes/deployment.machine.ts';
+import { deploymentMachine, type Position } from '../../../src/machines/changes/deployment.machine.ts';
 import { describeStatechart } from './statechart.ts';
 
 const plainSteps = [
   'lockHosts',
   'uploadToHosts',
+  'resumeService',
+  'awaitWork',
+  'suspendService',
+  'cancelStop',
+  'stopCluster',
   'vacateHosts',
   'recordStage',
   'retireHosts',
   'awaitOthers',
   'restartHost',
   'finishPass',
+  'copyFiles',
+  'compareFiles',
+  'recordMove',
   'awaitJupyter',
 ];
 
@@ -20,12 +28,20 @@ const predecessors: Readonly<Record<string, readonly string[]>> = {
   approvePlan: ['makePlan'],
   lockHosts: ['approvePlan'],
   uploadToHosts: ['lockHosts'],
-  vacateHosts: ['uploadToHosts', 'awaitJupyter'],
+  findUsers: ['uploadToHosts'],
+  awaitWork: ['resumeService'],
+  suspendService: ['awaitWork'],
+  saveState: ['suspendService'],
+  stopCluster: ['findUsers', 'saveState'],
+  vacateHosts: ['uploadToHosts', 'stopCluster', 'awaitJupyter'],
   recordStage: ['vacateHosts'],
   retireHosts: ['recordStage'],
-  startPass: ['retireHosts', 'finishPass'],
+  startPass: ['retireHosts', 'finishPass', 'recordMove'],
   restartHost: ['awaitOthers'],
-  awaitJupyter: ['finishPass'],
+  copyFiles: ['finishPass'],
+  compareFiles: ['copyFiles'],
+  recordMove: ['compareFiles'],
+  awaitJupyter: ['finishPass', 'recordMove'],
 };
 
 describeStatechart(deploymentMachine, {
@@ -33,14 +49,19 @@ describeStatechart(deploymentMachine, {
   events: () => [],
   answers: {
     ...Object.fromEntries(plainSteps.map((step) => [step, () => [undefined]])),
-    makePlan: () => [[[null, 'etcd'], ['etcd']]],
+    makePlan: () => [
+      { outline: [[null, 'etcd'], ['etcd']], stopsCluster: false, movesFilesAfter: null },
+      { outline: [['share', 'daemon'], ['share']], stopsCluster: true, movesFilesAfter: 'share' },
+    ],
+    findUsers: () => [true, false],
+    saveState: () => [{ hasWork: true }, { hasWork: false }],
     approvePlan: () => [true, false],
     startPass: () => [[], [2, 1]],
   },
   rests: [],
   ends: ['deployed', 'declined', 'failed'],
-  // The command prints the error of the failed step.
-  tells: ({ to }) => to.matches('failed'),
+  // The command prints the error of the failed step. `cancelling` always leads there.
+  tells: ({ to }) => to.matches('failed') || to.matches({ stoppingCluster: 'cancelling' }),
   laws: {
     'changes no host before plan and lock, and stops none before it is vacated and recorded':
       () =>
@@ -51,6 +72,22 @@ describeStatechart(deploymentMachine, {
       () =>
       ({ started, answered }) => {
         for (const { id, input } of started) if (id === 'restartHost') assert.deepEqual(input, answered?.input);
+      },
+    'starts no daemon before the move is recorded, and copies nothing afterwards': () => {
+      let isMoved = false;
+      return ({ started, answered }) => {
+        isMoved ||= answered?.id === 'recordMove';
+        for (const { id, input } of started) {
+          if ((input as Position).part === 'daemon') assert.ok(isMoved);
+          if (id === 'copyFiles') assert.ok(!isMoved);
+        }
+      };
+    },
+    'gives up a stop only after it has tried to start the gateways again':
+      () =>
+      ({ from, to }) => {
+        for (const state of ['suspendingService', 'savingState'])
+          if (from.matches({ stoppingCluster: state })) assert.ok(!to.matches('failed'));
       },
     'verifies every pass of every stage before it reports success': () => {
       let passes = 0;

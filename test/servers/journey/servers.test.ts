@@ -5,7 +5,7 @@ import { journey, step, type StepOptions } from '../../support/journey.ts';
 import { all } from '../../support/tags.ts';
 import { checkDatabase } from '../hosts/database-checks.ts';
 import { checkDataFolders, checkDataIsKept } from '../hosts/data-checks.ts';
-import { checkUpgrade, deployRelease } from '../hosts/deployed-upgrade.ts';
+import { checkMove, deployRelease } from '../hosts/deployed-upgrade.ts';
 import { checkPowerCut, checkUndeploy, readConfiguration } from '../hosts/lifecycle-checks.ts';
 import { checkOperatorCommands } from '../hosts/operator-checks.ts';
 import { checkNewShareIsTested } from '../hosts/own-storage-checks.ts';
@@ -60,8 +60,8 @@ journey("the servers' journey", () => {
 
   deployedStep(
     'servers/upgrade',
-    'an upgrade fails no request, and keeps all data',
-    (client, t) => checkUpgrade(cluster, client, lastRelease, t),
+    'an interrupted upgrade moves the share from GlusterFS to CephFS, and keeps all data',
+    (client, t) => checkMove(cluster, client, t),
     { after: ['servers/release'] },
   );
 

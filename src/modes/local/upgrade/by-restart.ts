@@ -24,7 +24,7 @@ import { runChange, type Steps } from '../change/run.ts';
 import type { KernelWaitRequest } from '../../../operations/kernel-wait.ts';
 import { containerPids } from '../final-snapshot/replication-block.ts';
 import { needsShareMigration, requireRoomToMigrate } from '../share/migration.ts';
-import { clusterEvacuation } from './evacuate.ts';
+import { clusterEvacuation } from '../../../operations/evacuate.ts';
 import { supervisorsOf } from './supervisors.ts';
 import { resumeService, suspendService } from './suspend.ts';
 

@@ -7,13 +7,18 @@ import { tearDown } from '../../../api/routes/cluster.ts';
 import { defaultSocketPath } from '../../../api/socket-path.ts';
 import { errorMessageOf } from '../../../domain/errors.ts';
 import type { NotebookPackages } from '../../../host/image/image.ts';
+import type { Survey } from '../../../machines/changes/local-change.machine.ts';
+import type { ClusterEvacuation } from '../../../operations/evacuate.ts';
+import type { KernelWaitRequest } from '../../../operations/kernel-wait.ts';
 import { installFile, syncFolder } from '../../../util/files.ts';
 import { isControlHost, type Host, type Secrets } from '../deployment.ts';
 import { reportedBy, type Obstacle } from '../../../domain/monitoring/obstacle.ts';
+import type { MoveStep } from '../from-glusterfs/host.ts';
+import type { EvacuationStep } from '../from-glusterfs/kernels.ts';
 import type { Hook, HookContext, Part } from '../part.ts';
 import { cephData } from '../parts/host-storage.ts';
 import { unitName, type HostPaths } from '../paths.ts';
-import type { HostRecord } from '../record.ts';
+import type { HostRecord, Orders } from '../record.ts';
 import { installPart, removePart, startPart } from './converger.ts';
 import { describeDifference, differenceOf, isDisruptive, summarizeDifference } from './difference.ts';
 import { readLedger } from './ledger.ts';
@@ -36,6 +41,7 @@ export class Deployer {
   readonly #onProgress: (line: string) => void;
   #session: { readonly record: HostRecord; readonly secrets: Secrets } | undefined;
   #restore: ShareRestore | undefined;
+  #evacuation: ClusterEvacuation | undefined;
 
   constructor(paths: HostPaths, parts: readonly Part[], run: HookContext['run'], onProgress: (line: string) => void = () => undefined) {
     this.#paths = paths;
@@ -132,10 +138,15 @@ export class Deployer {
     for (const name of this.#unwantedParts()) await this.remove(name);
   }
 
+  /** Removes the parts that only another version of Regent knows. */
+  async removeUnknown(): Promise<void> {
+    for (const name of this.#unwantedParts()) if (!this.#parts.some((part) => part.name === name)) await this.remove(name);
+  }
+
   /** Removes all parts and sets the data aside, so that the host can only join again as an empty one. Returns where the data is. */
   async retire(): Promise<string> {
     const { data, config, secrets, record } = this.#paths;
-    await this.removeUnwanted();
+    await this.removeUnknown();
     for (const { name } of this.#parts.toReversed()) await this.remove(name);
     rmSync(secrets, { force: true });
     // Each of these may be a mount point, so its entries stay inside it.
@@ -178,10 +189,11 @@ export class Deployer {
     return new ApiClient({ socket: defaultSocketPath(this.#context().deployment.name) }).call(route, input ?? undefined, { timeoutMs });
   }
 
-  async stopDaemon(): Promise<void> {
+  /** Does nothing unless the unit is installed. */
+  async controlUnit(verb: 'start' | 'stop', name: string): Promise<void> {
     const systemd = new Systemd(this.#run);
-    for (const [unit, { isLoaded }] of await systemd.states([unitName(this.#context().deployment.name, 'daemon')]))
-      if (isLoaded) await systemd.control('stop', unit);
+    for (const [unit, { isLoaded }] of await systemd.states([unitName(this.#context().deployment.name, name)]))
+      if (isLoaded) await systemd.control(verb, unit);
   }
 
   /**
@@ -189,7 +201,7 @@ export class Deployer {
    */
   async tearDown(timeoutMs: number): Promise<void> {
     await this.callDaemon(tearDown as Route<unknown, unknown>, undefined, timeoutMs);
-    await this.stopDaemon();
+    await this.controlUnit('stop', 'daemon');
   }
 
   /**
@@ -215,6 +227,20 @@ export class Deployer {
 
   async finishRestore(secrets: Secrets): Promise<void> {
     await (await import('./share-restore.ts')).finishRestore(this.#context(), secrets);
+  }
+
+  /** The first call's `wait` bounds all waits together. */
+  async evacuate(step: EvacuationStep, wait: KernelWaitRequest, quiet: boolean): Promise<Survey | void> {
+    this.#evacuation ??= (await import('../from-glusterfs/kernels.ts')).evacuationOn(this.#context(), wait, quiet, this.#onProgress);
+    return this.#evacuation[step]();
+  }
+
+  async readOrders(): Promise<Orders> {
+    return (await import('../from-glusterfs/host.ts')).readOrders(this.#context());
+  }
+
+  async moveShare(step: MoveStep, hosts: readonly Host[]): Promise<void> {
+    await (await import('../from-glusterfs/host.ts')).moveShare(this.#context(), this.#session?.record.move, step, hosts);
   }
 
   async #firstObstacle(check: (part: Part) => Promise<Obstacle | null> | undefined): Promise<Obstacle | null> {

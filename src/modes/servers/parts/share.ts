@@ -40,21 +40,27 @@ export const share: Part = {
     const { name } = deployment;
     const action = (verb: string): string => commandLine(script(paths, 'mount-share', verb, paths.storage));
     const { servers, mount } = storageOn(context);
+    // The unit of a site's storage keeps the text that release 0.8.0 gave it, because a restart invalidates open files.
+    const environment = hasOwnStorage(deployment) ? [] : [join(paths.config, 'share.env')];
     const text = serviceFile({
       description: `${mount.description} of ${name}`,
       program: { command: mount.command },
       unit: { After: [...networkUnits(name), ...servers.map((server) => unitName(name, server.name)), 'remote-fs.target'] },
       service: {
+        EnvironmentFile: environment,
         ExecStartPre: action('prepare'),
         ExecStopPost: action('unmount'),
         // The script stops the client itself.
-        KillMode: 'mixed',
+        KillMode: hasOwnStorage(deployment) ? 'mixed' : undefined,
         CPUWeight: highPriority.CPUWeight,
         OOMScoreAdjust: -900,
         TimeoutStopSec: 3,
       },
     });
-    return { units: [{ name: unitName(name, mount.name), text, restartOn: mount.restartOn }] };
+    return {
+      files: environment.map((path) => ({ path, content: '' })),
+      units: [{ name: unitName(name, mount.name), text, restartOn: mount.restartOn }],
+    };
   },
 
   async prepare(context) {

@@ -1,14 +1,17 @@
 /** The plan as the operator reads it. */
 import { changedProvisionedFlags, isControlHost, type Host } from '../deployment.ts';
+import { describeMove } from '../from-glusterfs/plan.ts';
 import { inParallel } from '../server.ts';
 import { deploymentAt, type Plan } from './plan.ts';
 
 /** One line per step; none if nothing differs. */
 export async function describePlan(plan: Plan): Promise<readonly string[]> {
+  const [move, record] = [plan.move, plan.fleet.record];
   return [
     ...hostChanges(plan),
     ...settingChanges(plan),
     ...byHosts([...supplies(plan), ...(await previews(plan))]),
+    ...(move === null || record === null ? [] : describeMove(move, record, plan.target.deployment)),
     ...untestedSystems(plan),
   ];
 }
@@ -22,11 +25,11 @@ function byHosts(lines: readonly HostLine[]): readonly string[] {
   return [...Map.groupBy(lines, ({ text }) => text)].map(([text, group]) => `${text} on ${group.map(({ label }) => label).join(', ')}`);
 }
 
-function hostChanges({ fleet: { record }, stages, servers, stale }: Plan): readonly string[] {
+function hostChanges({ fleet: { record }, stages, servers, stale, move }: Plan): readonly string[] {
   const named = ({ name, address }: Host): string => `${name} (${address})`;
   const role = (host: Host): string => (isControlHost(host) ? 'a control host' : 'a worker');
   return [
-    ...(record === null || record.state === 'running' ? [] : ['start the cluster with the data on its hosts']),
+    ...(record === null || record.state === 'running' || move !== null ? [] : ['start the cluster with the data on its hosts']),
     ...stale.map(({ server }) => `set aside the outdated data on ${server.label}`),
     ...stages.flatMap(({ hosts, departed, joining }, position) => [
       ...departed.map((host) => `remove ${named(host)}${servers.has(host.index) ? '' : ', which is unreachable or has lost its data'}`),
@@ -40,12 +43,17 @@ function hostChanges({ fleet: { record }, stages, servers, stale }: Plan): reado
 /** Formats a setting for display, and hides any credentials in a URL. */
 const shown = (value = 'the default'): string => value.replace(/\/\/.*@/, '//…@');
 
-function settingChanges({ fleet, target: { deployment: after } }: Plan): readonly string[] {
+function settingChanges({ fleet, move, target: { deployment: after } }: Plan): readonly string[] {
   const before = fleet.record?.settled?.deployment;
   if (before === undefined) return [];
+  const isRolling = fleet.record?.state === 'running' && move === null;
   return [
-    ...(before.version === after.version ? [] : [`change Regent from ${before.version} to ${after.version}, one host at a time`]),
-    ...(before.image.tag === after.image.tag ? [] : [`replace the containers with ${after.image.tag}, one at a time`]),
+    ...(before.version === after.version
+      ? []
+      : [`change Regent from ${before.version} to ${after.version}${isRolling ? ', one host at a time' : ''}`]),
+    ...(before.image.tag === after.image.tag
+      ? []
+      : [`replace the containers with ${after.image.tag}${isRolling ? ', one at a time' : ''}`]),
     // The containers of these releases cannot report their programs.
     ...(before.image.tag !== after.image.tag && /^0\.[0-8]\./.test(before.version)
       ? ['stop the terminals and SSH logins in those containers, without waiting for their programs']
@@ -53,7 +61,7 @@ function settingChanges({ fleet, target: { deployment: after } }: Plan): readonl
     ...Object.keys({ ...before.values, ...after.values })
       .filter((flag) => before.values[flag] !== after.values[flag])
       .map((flag) => `change ${flag} from ${shown(before.values[flag])} to ${shown(after.values[flag])}`),
-    ...(fleet.record?.state === 'running' && changedProvisionedFlags(before, after).length > 0
+    ...(isRolling && changedProvisionedFlags(before, after).length > 0
       ? ['replace the containers with ones that have these settings, one at a time']
       : []),
   ];
@@ -81,7 +89,7 @@ function supplies(plan: Plan): readonly HostLine[] {
 async function previews(plan: Plan): Promise<readonly HostLine[]> {
   const { record } = plan.fleet;
   const stage = plan.stages.at(-1);
-  if (record?.state !== 'running' || stage === undefined) return [];
+  if (record?.state !== 'running' || plan.move !== null || stage === undefined) return [];
   const lines = await inParallel(plan.supplies, async ({ server, facts, program, artifacts, packages, engines }) => {
     const self = facts.record?.self ?? 0;
     const host = stage.hosts.find(({ index }) => index === self);

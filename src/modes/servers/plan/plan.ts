@@ -2,6 +2,7 @@
 import { RegentError, UsageError } from '../../../domain/errors.ts';
 import { imageArtifactPath } from '../artifact-paths.ts';
 import type { Deployment, Host, Secrets } from '../deployment.ts';
+import type { ShareMove } from '../from-glusterfs/plan.ts';
 import type { Part } from '../part.ts';
 import type { HostPaths } from '../paths.ts';
 import type { HostRecord } from '../record.ts';
@@ -28,6 +29,8 @@ export interface Plan {
   /** What may be sent to a host. */
   readonly secretsFor: (host: Host) => Secrets;
   readonly lastIndex: number;
+  /** `null` unless the files are still on GlusterFS. */
+  readonly move: ShareMove | null;
 }
 
 /** The deployment that a stage applies. The image changes in the last stage, because new hosts must first run what the others run. */
@@ -44,7 +47,13 @@ export function requireUsableServers(fleet: Fleet): void {
 }
 
 /** @throws {RegentError} with every problem that the preflight finds */
-export async function makePlan(fleet: Fleet, target: Target, parts: readonly Part[], paths: HostPaths): Promise<Plan> {
+export async function makePlan(
+  fleet: Fleet,
+  target: Target,
+  parts: readonly Part[],
+  paths: HostPaths,
+  move: ShareMove | null,
+): Promise<Plan> {
   const { record } = fleet;
   if (record !== null) requireChangeable(record, target);
 
@@ -68,7 +77,7 @@ export async function makePlan(fleet: Fleet, target: Target, parts: readonly Par
   const stages = keepsOldImage ? [...changes, { hosts: changes.at(-1)?.hosts ?? [], departed: [], joining: [], leaving: [] }] : changes;
   const deployments = stages.map((stage) => deploymentAt({ fleet, target, stages }, stage));
   const artifacts = [...target.artifacts, ...(keepsOldImage ? [oldImage] : [])];
-  const supplies = await preflight({ fleet, servers, deployments, program: target.program, artifacts, parts, paths });
+  const supplies = await preflight({ fleet, servers, deployments, program: target.program, artifacts, parts, paths, move });
   const secrets = await completeSecrets(fleet, target, deployments, parts);
 
   return {
@@ -81,6 +90,7 @@ export async function makePlan(fleet: Fleet, target: Target, parts: readonly Par
     secrets,
     secretsFor: divideSecrets(secrets, parts),
     lastIndex: added.at(-1)?.host.index ?? record?.lastIndex ?? 0,
+    move,
   };
 }
 

@@ -1,6 +1,7 @@
 /** Checks every host against what the parts need in any stage, and finds what each lacks. */
 import { maxClockSkewMs } from '../../../storage/ceph/needs.ts';
 import { controlHosts, type Deployment } from '../deployment.ts';
+import { moveProblems, readerPackages, type ShareMove } from '../from-glusterfs/plan.ts';
 import type { Needs, Part } from '../part.ts';
 import type { HostPaths } from '../paths.ts';
 import { inParallel, type Artifact, type Surveyed } from '../server.ts';
@@ -31,6 +32,7 @@ interface Subject {
   readonly artifacts: readonly Artifact[];
   readonly parts: readonly Part[];
   readonly paths: HostPaths;
+  readonly move: ShareMove | null;
 }
 
 /**
@@ -49,6 +51,7 @@ export async function preflight(subject: Subject): Promise<readonly MissingInsta
       subject.deployments[0]?.name,
     ),
     ...clockProblems(subject.fleet.listed, subject.deployments[0]?.ceph && maxClockSkewMs),
+    ...(subject.move === null ? [] : moveProblems(subject.move, subject.deployments[0] as Deployment, subject.paths)),
     ...results.flatMap((result) => (occupied.includes(result) ? [] : result.problems)),
     ...(occupied.length > 0 ? [] : await checkNeighbours(subject)),
   ];
@@ -94,7 +97,8 @@ async function checkHost(
   if (deployment === undefined || host === undefined)
     return { supplies: { server, facts, program, packages: [], artifacts: [], engines: [] }, problems: [] };
 
-  const { packages, ports, prerequisites } = needsOf(subject, subject.deployments, index);
+  const { ports, prerequisites, ...needs } = needsOf(subject, subject.deployments, index);
+  const packages = [...needs.packages, ...readerPackages(subject.move, index)];
   const missing = await server.findMissing([...packages.map(({ provides }) => provides), ...prerequisites.flatMap(({ anyOf }) => anyOf)]);
   const own = facts.isInstalled ? installedRecord(subject.fleet, surveyed) : null;
   const ownPorts = needsOf(subject, [own?.deployment ?? [], own?.settled?.deployment ?? []].flat(), own?.self).ports;

@@ -1,5 +1,5 @@
 #!/bin/bash
-# uninstall.sh FOLDER…: deletes the folders. A disk that is mounted for the brick is emptied. Any other mount below them is an error,
+# uninstall.sh FOLDER…: deletes the folders. A disk that is mounted for the storage is emptied. Any other mount below them is an error,
 # because it may have the site's data.
 set -eu
 for folder in "$@"; do
@@ -9,6 +9,7 @@ for folder in "$@"; do
   while read -r target; do
     case $target in
       "$real"/glusterfs | "$real"/glusterfs/brick) kept+=(! -path "$real/glusterfs" ! -path "$target") ;;
+      "$real"/ceph) kept+=(! -path "$target") ;;
       "$real"/*)
         echo "cannot delete $folder: $target is still mounted" >&2
         exit 1

@@ -2,6 +2,7 @@
 import { RegentError } from '../../../domain/errors.ts';
 import type { Deployment, Host } from '../deployment.ts';
 import { detailsOf, reportedBy, type Obstacle } from '../../../domain/monitoring/obstacle.ts';
+import type { Shutdown } from '../from-glusterfs/steps.ts';
 import type { Part } from '../part.ts';
 import type { HostPaths } from '../paths.ts';
 import { deploymentAt, type Plan } from '../plan/plan.ts';
@@ -26,6 +27,7 @@ export interface Environment {
   readonly parts: readonly Part[];
   readonly paths: HostPaths;
   readonly workloadOf: (controlServers: readonly Server[]) => Workload;
+  readonly shutdownOf: (record: DeploymentRecord, controlServers: readonly Server[]) => Shutdown;
   readonly clock: { now(): number; sleep(ms: number): Promise<void> };
   /** Reports what the current step does or waits for. */
   readonly onDetail: (text: string) => void;

@@ -1,5 +1,7 @@
 /** The steps before and after the parts of a stage are applied. */
 import { changedProvisionedFlags, controlHosts, liveFlags, type Deployment } from '../deployment.ts';
+import { leftBricksNote } from '../from-glusterfs/plan.ts';
+import { releaseOf } from '../from-glusterfs/steps.ts';
 import { deploymentAt } from '../plan/plan.ts';
 import { inParallel } from '../server.ts';
 import type { Session } from './session.ts';
@@ -39,7 +41,7 @@ export async function recordStage(session: Session, position: number): Promise<v
     deployment,
     joining: stage.joining,
     lastIndex: plan.lastIndex,
-    release: plan.target.release,
+    release: releaseOf(session),
     imageInputs: (deployment.image.tag === plan.target.deployment.image.tag ? plan.target : session.record).imageInputs,
   });
   if (session.record.state === 'running') session.guardsWorkload = (await session.workload.problem()) === null;
@@ -49,7 +51,7 @@ export async function recordStage(session: Session, position: number): Promise<v
 }
 
 async function stopDaemons(session: Session): Promise<void> {
-  await inParallel(controlHosts(session), (host) => session.serverOf(host).call('stopDaemon'));
+  await inParallel(controlHosts(session), (host) => session.serverOf(host).call('controlUnit', 'stop', 'daemon'));
 }
 
 export async function retireDeparted({ record, plan, report }: Session): Promise<void> {
@@ -89,7 +91,8 @@ export async function settle(session: Session, position: number): Promise<void> 
   await workload.change(deployment, flags);
   if (session.report.changes.length > 0) await inParallel(hosts, (host) => session.serverOf(host).call('flush'));
   const settled = { deployment, parts: environment.parts.map(({ name }) => name) };
-  await session.commit({ state: 'running', deployment, settled, joining: [], drained: [], restore: null });
+  await session.commit({ state: 'running', deployment, settled, joining: [], drained: [], restore: null, move: undefined });
+  if (record.move !== undefined) session.report.notes.push(leftBricksNote(environment.paths));
   if (position < plan.stages.length - 1) return;
   const kept = [...plan.target.program, ...plan.target.artifacts].map(({ path }) => path);
   await inParallel(hosts, (host) => session.serverOf(host).call('prune', kept));

@@ -2,6 +2,8 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { getTokens } from '../../../api/routes/access.ts';
 import { controlHostCount, controlHosts, type Secrets } from '../deployment.ts';
+import { surveyBricks } from '../from-glusterfs/plan.ts';
+import { shutdownOver } from '../from-glusterfs/shutdown.ts';
 import { parts } from '../parts.ts';
 import { hostPaths } from '../paths.ts';
 import { describePlan } from '../plan/describe.ts';
@@ -60,6 +62,7 @@ export function converge(file: ClusterFile, options: Options, output: Output, re
     parts,
     paths: hostPaths(file.settings.name),
     workloadOf: (servers) => workloadOf(servers, waitTimeoutMs, output, kernelWaitOf(options)),
+    shutdownOf: (record, servers) => shutdownOver(record, servers, kernelWaitOf(options), output),
     clock: { now: () => performance.now(), sleep: (ms) => delay(ms) },
     onDetail: (text) => progress.detail(text.split('\n', 1).join()),
     waitTimeoutMs,
@@ -79,15 +82,25 @@ export function converge(file: ClusterFile, options: Options, output: Output, re
         const onHosts = fleet.listed.flatMap(({ facts }) => facts.artifacts);
         const known = { record, onHosts, secrets: { ...backup?.files, ...fleet.secrets }, restored: backup };
         const used = fleet.listed.flatMap(({ facts }) => usedNetworks(facts));
+        const move = await surveyBricks(fleet, environment.paths);
         const freeMib = Math.min(...fleet.listed.slice(0, controlHostCount).map(({ facts }) => facts.freeMib.store));
-        const target = await resolveTarget({ ...known, freeMib, usedNetworks: used, file, prefersLocalImage, warn, onDetail: environment.onDetail });
+        const target = await resolveTarget({
+          ...known,
+          freeMib,
+          filesMib: move?.filesMib,
+          usedNetworks: used,
+          file,
+          prefersLocalImage,
+          warn,
+          onDetail: environment.onDetail,
+        });
         if (record?.state === 'running') {
           const { name, hosts } = record.deployment;
           const route = { ...file.settings, hosts: hosts.map(({ ssh }) => ssh), known: undefined };
           await checkSiteAgents(record.deployment, target.deployment, () => askControlHost(serversOverSsh(name, route), 'agents'), warn);
         }
         const secrets = { ...target.secrets, ...(backup && { 'key-file': backup.keyFile }) };
-        const plan = await makePlan(fleet, { ...target, secrets }, parts, environment.paths);
+        const plan = await makePlan(fleet, { ...target, secrets }, parts, environment.paths, move);
         onShare(await examineShare(plan, options['skipShareTest'] === true));
         return plan;
       },

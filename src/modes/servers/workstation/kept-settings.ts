@@ -49,8 +49,10 @@ export function keptSettings(
 
 /** The restored values of `scale` and `apply` that outlast a deploy of this file. */
 export function stillApplied(
-  { state, deployment }: Pick<DeploymentRecord, 'state'> & { readonly deployment: Pick<Deployment, 'applied' | 'values'> },
+  { state, deployment, move }: Pick<DeploymentRecord, 'state' | 'move'> & { readonly deployment: Pick<Deployment, 'applied' | 'values'> },
   values: ClusterFile['values'],
 ): Deployment['values'] {
-  return state === 'stopped' ? {} : pickValues(deployment.applied ?? {}, ({ flag }) => values[flag] === deployment.values[flag]);
+  return state === 'stopped' && move === undefined
+    ? {}
+    : pickValues(deployment.applied ?? {}, ({ flag }) => values[flag] === deployment.values[flag]);
 }

@@ -27,7 +27,15 @@ import { cacheDirectory, nodeImage, packagesOf } from '../../../host/image/image
 import { readRequirements } from '../../../host/image/requirements-file.ts';
 import { refuseUnsupported, warnOfUnsupported } from '../../../host/image/unsupported.ts';
 import { imageArchive } from '../../../host/image/provide.ts';
-import { absentArtifact, cephArtifact, etcdArtifact, imageArtifact, localBuilder, localCephBuilder, programArtifacts } from './artifacts.ts';
+import {
+  absentArtifact,
+  cephArtifact,
+  etcdArtifact,
+  imageArtifact,
+  localBuilder,
+  localCephBuilder,
+  programArtifacts,
+} from './artifacts.ts';
 import { refuse } from './cluster-file.ts';
 import { resolveEnginePackage, type PackageRequest } from './engine-package.ts';
 import { egressModeFor } from '../plan/egress-mode.ts';
@@ -48,6 +56,8 @@ export interface TargetRequest extends Pick<Fleet, 'record' | 'secrets'>, Packag
   readonly usedNetworks?: readonly string[];
   /** The least free space that a control host has for its storage replica. */
   readonly freeMib?: number;
+  /** The size of the files that move from GlusterFS. */
+  readonly filesMib?: number | undefined;
   readonly warn: (message: string) => void;
 }
 
@@ -96,7 +106,7 @@ export async function resolveTarget(request: TargetRequest): Promise<Target> {
   const mesos = await chooseEngine(request, 'mesos');
   const calico = await chooseEngine(request, 'calico');
   for (const warning of hiddenDestinationWarnings(listed, ownNetworks({ ...networks, calico: calico.engine }))) request.warn(warning);
-  const storeMib = storeMibFor(file.settings.storageSize, record?.deployment.ceph?.storeMib, request.freeMib ?? 0);
+  const storeMib = storeMibFor(file.settings.storageSize, record?.deployment.ceph?.storeMib, request.freeMib ?? 0, request.filesMib);
   const values = Object.entries(file.values)
     .filter(([flag]) => !workstationOnly.includes(flag))
     .map(([flag, value = '']) => [flag, `file/${flag}` in secrets ? join(paths.config, 'files', flag) : value] as const);
@@ -107,7 +117,13 @@ export async function resolveTarget(request: TargetRequest): Promise<Target> {
     program: programArtifacts(),
     buildHere: localBuilder(image.packages),
     buildCephHere: localCephBuilder(),
-    artifacts: [etcdArtifact(), artifact, ...(hasCeph ? [cephArtifact(request.onHosts ?? [])] : []), ...mesos.artifacts, ...calico.artifacts],
+    artifacts: [
+      etcdArtifact(),
+      artifact,
+      ...(hasCeph ? [cephArtifact(request.onHosts ?? [])] : []),
+      ...mesos.artifacts,
+      ...calico.artifacts,
+    ],
     deployment: {
       id: record?.deployment.id ?? randomUUID(),
       name,

@@ -1,8 +1,8 @@
 /** `undeploy`: saves the etcd keys, tears the framework down, and removes the services from every host. */
 import { parts } from '../parts.ts';
 import { hostPaths } from '../paths.ts';
-import type { Fleet } from '../plan/fleet.ts';
 import { requireNone } from '../plan/problems.ts';
+import type { DeploymentRecord } from '../record.ts';
 import { inParallel, type Server } from '../server.ts';
 import { undeployFleet } from '../undeploy.ts';
 import { RegentError, errorMessageOf } from '../../../domain/errors.ts';
@@ -55,25 +55,8 @@ export function removeDeployment(file: ClusterFile, { purge, force, approve }: R
       program: programArtifacts(),
       withData: purge,
       phase: phasesOf(output),
-      saveKeys: async (servers) => {
-        snapshot = await finalSnapshot(fleet, servers).catch((cause: unknown) => {
-          const problem = `cannot save all etcd keys of ${name}: ${errorMessageOf(cause)}`;
-          const next = 'Nothing was stopped. Fix the cause, or add --force and risk the changes since the newest snapshot.';
-          if (!force) throw new RegentError('REGENT_KEYS_NOT_SAVED', problem, { next });
-          warn(output, `${problem}. The next deploy recovers them from the members' logs, if it can.`);
-          return null;
-        });
-        return snapshot !== null;
-      },
-      tearDown: (servers) =>
-        tearDown(fleet, servers).catch((cause: unknown) => {
-          const problem = `cannot confirm that Mesos has removed the framework: ${errorMessageOf(cause)}`;
-          const next = 'Its containers may still run. Repeat the command, or remove the framework in Mesos and add --force.';
-          // Only an external Mesos can leave containers behind. Regent's own agents stop theirs when they are removed.
-          const isExternal = fleet.record?.deployment.mesos.kind === 'external';
-          if (isExternal && !force) throw new RegentError('REGENT_FRAMEWORK_LEFT', problem, { next });
-          if (isExternal || fleet.record?.state === 'running') warn(output, problem);
-        }),
+      saveKeys: async (servers) => (snapshot = await saveFinalKeys({ record: fleet.record, servers, force, output })) !== null,
+      tearDown: (servers) => tearDownCluster({ record: fleet.record, servers, force, output }),
     });
 
     if (fleet.record !== null) forgetDeployment(name, fleet.record.deployment.id);
@@ -83,8 +66,40 @@ export function removeDeployment(file: ClusterFile, { purge, force, approve }: R
   });
 }
 
+interface Stop {
+  readonly record: DeploymentRecord | null;
+  readonly servers: readonly Server[];
+  readonly force: boolean;
+  /** How the operator forces it. */
+  readonly override?: string;
+  readonly output: Output;
+}
+
+/** @throws {RegentError} `REGENT_KEYS_NOT_SAVED`, unless it is forced */
+export function saveFinalKeys(stop: Stop): Promise<Snapshot | null> {
+  return finalSnapshot(stop).catch((cause: unknown) => {
+    const problem = `cannot save all etcd keys of ${stop.record?.deployment.name}: ${errorMessageOf(cause)}`;
+    const next = `Nothing was stopped. Fix the cause, or ${stop.override ?? 'add --force'} and risk the changes since the newest snapshot.`;
+    if (!stop.force) throw new RegentError('REGENT_KEYS_NOT_SAVED', problem, { next });
+    warn(stop.output, `${problem}. The next deploy recovers them from the members' logs, if it can.`);
+    return null;
+  });
+}
+
+/** @throws {RegentError} `REGENT_FRAMEWORK_LEFT` if containers may remain, unless it is forced */
+export function tearDownCluster(stop: Stop): Promise<void> {
+  return tearDown(stop).catch((cause: unknown) => {
+    const problem = `cannot confirm that Mesos has removed the framework: ${errorMessageOf(cause)}`;
+    const next = `Its containers may still run. Repeat the command, or remove the framework in Mesos and ${stop.override ?? 'add --force'}.`;
+    // Only an external Mesos can leave containers behind. Regent's own agents stop theirs when they are removed.
+    const isExternal = stop.record?.deployment.mesos.kind === 'external';
+    if (isExternal && !stop.force) throw new RegentError('REGENT_FRAMEWORK_LEFT', problem, { next });
+    if (isExternal || stop.record?.state === 'running') warn(stop.output, problem);
+  });
+}
+
 /** Takes the final etcd snapshot. A cluster that never finished starting, or is partly removed, has keys to save only if its etcd runs. */
-async function finalSnapshot({ record }: Fleet, servers: readonly Server[]): Promise<Snapshot | null> {
+async function finalSnapshot({ record, servers }: Stop): Promise<Snapshot | null> {
   const api = new RelayedApi(servers);
   if (record?.state === 'running') return saveKeys(api, await api.status());
   const status = await new RelayedApi(servers, 0).status().catch(() => null);
@@ -92,11 +107,11 @@ async function finalSnapshot({ record }: Fleet, servers: readonly Server[]): Pro
 }
 
 /** Tears the cluster down. The standbys stop first, because one of them would launch the containers again. */
-async function tearDown({ record }: Fleet, servers: readonly Server[]): Promise<void> {
+async function tearDown({ record, servers }: Stop): Promise<void> {
   const active = await new RelayedApi(servers, record?.state === 'running' ? undefined : 0).activeServer();
   await inParallel(
     servers.filter((server) => server !== active),
-    (server) => server.call('stopDaemon'),
+    (server) => server.call('controlUnit', 'stop', 'daemon'),
   );
   await active.call('tearDown', tearDownMs);
 }

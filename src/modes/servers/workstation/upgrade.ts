@@ -11,29 +11,35 @@ import { egressModeAdvice } from '../plan/egress-mode.ts';
 
 export async function upgradeServers(path: string, options: Options, output: Output, approve: ApproveUpgrade): Promise<UpgradePlan> {
   let upgrade!: UpgradePlan;
-  await converge(readClusterFile(path), options, output, {
+  const deployed = await converge(readClusterFile(path), options, output, {
     prefersLocalImage: true,
     approve(plan, steps) {
       upgrade = announceTerminals(toUpgrade(plan, steps), output);
       return approve(upgrade) && upgrade.strategy !== 'none';
     },
   });
-  return upgrade;
+  const notes = deployed?.session.report.notes ?? [];
+  if (!output.json) for (const note of notes) output.out(`${note}\n`);
+  return { ...upgrade, notes: [...upgrade.notes, ...notes] };
 }
 
-function toUpgrade({ fleet: { record }, target, stages }: Plan, steps: readonly string[]): UpgradePlan {
+export function toUpgrade({ fleet: { record }, target, stages, move }: Plan, steps: readonly string[]): UpgradePlan {
   const { name, version, image, values } = target.deployment;
   const next = 'Run `./regent deploy FILE`, which also upgrades.';
-  if (record?.state !== 'running' || record.settled === null) throw new UsageError(`the cluster ${name} is not deployed`, { next });
+  const restarts = move !== null || record?.move !== undefined;
+  if (record?.settled == null || (record.state !== 'running' && !restarts))
+    throw new UsageError(`the cluster ${name} is not deployed`, { next });
   const { deployment } = record.settled;
-  if (stages.some(({ joining, departed }) => joining.length + departed.length > 0) || !isDeepStrictEqual(values, deployment.values))
+  // The new store needs a size, and the earlier release does not know the key.
+  const expected = { ...deployment.values, ...(restarts && 'storage-size' in values && { 'storage-size': values['storage-size'] }) };
+  if (stages.some(({ joining, departed }) => joining.length + departed.length > 0) || !isDeepStrictEqual(values, expected))
     throw new UsageError('the file also changes hosts or settings', { next });
-  const isCurrent = [deployment, record.deployment].every((each) => each.version === version && each.image.tag === image.tag);
+  const isCurrent = !restarts && [deployment, record.deployment].every((each) => each.version === version && each.image.tag === image.tag);
   return {
     name,
     from: deployment.version,
     to: version,
-    strategy: isCurrent ? 'none' : 'rolling',
+    strategy: isCurrent ? 'none' : restarts ? 'restart' : 'rolling',
     steps: isCurrent ? [] : steps,
     notes: isCurrent ? [] : egressModeAdvice(target.deployment),
   };

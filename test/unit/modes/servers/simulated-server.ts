@@ -5,10 +5,11 @@ import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import type { Secrets } from '../../../../src/modes/servers/deployment.ts';
 import type { Facts } from '../../../../src/modes/servers/facts.ts';
+import type { MoveStep } from '../../../../src/modes/servers/from-glusterfs/host.ts';
 import { Deployer } from '../../../../src/modes/servers/host/deployer.ts';
 import type { Part } from '../../../../src/modes/servers/part.ts';
 import { hostPaths, type HostPaths } from '../../../../src/modes/servers/paths.ts';
-import { parseRecord } from '../../../../src/modes/servers/record.ts';
+import { parseRecord, type Orders } from '../../../../src/modes/servers/record.ts';
 import type { Archive, Server } from '../../../../src/modes/servers/server.ts';
 import { MachineError } from '../../../../src/domain/errors.ts';
 
@@ -16,6 +17,8 @@ interface World {
   readonly nowMs: number;
   readonly parts: readonly Part[];
   readonly neighbours: readonly string[];
+  orders: Orders | null;
+  moveShare(server: SimulatedServer, step: MoveStep): void;
   /** Called after each change. Throws once the command is interrupted. */
   changed(what: string): void;
   requireConnection(): void;
@@ -36,6 +39,7 @@ export class SimulatedServer {
   readonly receivedSecrets = new Set<string>();
   overrides: Partial<Facts> = {};
   isOn = true;
+  brick: Awaited<ReturnType<Server['measureBrick']>> = null;
   readonly #definitions = new Map<string, string>();
   readonly #world: World;
 
@@ -105,11 +109,14 @@ export class SimulatedServer {
       server.onProgress?.(`modules from ${goProxy}`);
       return reach(() => this.artifacts.add('images/built'), 'build').then(() => 'built');
     };
+    deployer.readOrders = async () => this.#world.orders ?? assert.fail('the orders were erased');
+    deployer.moveShare = (step) => reach(() => this.#world.moveShare(this, step), step);
     const server: Server = {
       label: this.address,
       survey: () => reach(() => this.facts),
       findMissing: (names) => reach(() => names.filter((name) => !this.commands.has(name))),
       hasNeighbour: (address) => reach(() => this.#world.neighbours.includes(address)),
+      measureBrick: () => reach(() => this.brick),
       spawn: () => assert.fail('a simulated server runs no programs'),
       lock: () => reach(() => this.facts.record?.serial ?? 0).finally(() => (isLocked = true)),
       installPackages: (names) => reach(() => names.forEach((name) => this.commands.add(name)), 'install'),

@@ -9,12 +9,15 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { controlHosts, isControlHost, type Deployment } from '../../../../src/modes/servers/deployment.ts';
 import type { Obstacle } from '../../../../src/domain/monitoring/obstacle.ts';
+import type { MoveStep } from '../../../../src/modes/servers/from-glusterfs/host.ts';
+import { surveyBricks } from '../../../../src/modes/servers/from-glusterfs/plan.ts';
 import type { Part } from '../../../../src/modes/servers/part.ts';
-import { hostPaths } from '../../../../src/modes/servers/paths.ts';
+import { hostPaths, unitName } from '../../../../src/modes/servers/paths.ts';
 import { describePlan } from '../../../../src/modes/servers/plan/describe.ts';
 import { surveyFleet, type Fleet } from '../../../../src/modes/servers/plan/fleet.ts';
-import { makePlan, requireUsableServers } from '../../../../src/modes/servers/plan/plan.ts';
+import { makePlan, requireUsableServers, type Plan } from '../../../../src/modes/servers/plan/plan.ts';
 import type { Target } from '../../../../src/modes/servers/plan/target.ts';
+import type { Orders } from '../../../../src/modes/servers/record.ts';
 import { runDeployment } from '../../../../src/modes/servers/run-deployment.ts';
 import type { Environment, Report } from '../../../../src/modes/servers/steps/session.ts';
 import { undeployFleet } from '../../../../src/modes/servers/undeploy.ts';
@@ -28,7 +31,9 @@ const wanted = '[Install]\nWantedBy=multi-user.target\n';
 export interface DeployOptions extends Partial<Target['deployment']> {
   readonly isForced?: boolean;
   readonly hasImage?: boolean;
-  readonly approve?: (steps: readonly string[]) => boolean | Promise<boolean>;
+  /** As releases up to 0.8.0 deploy it. */
+  readonly hasGlusterfs?: boolean;
+  readonly approve?: (steps: readonly string[], plan: Plan) => boolean | Promise<boolean>;
 }
 
 export class SimulatedSite implements Disposable {
@@ -42,6 +47,13 @@ export class SimulatedSite implements Disposable {
   healedAtMs = 0;
   /** The indexes of the store's members. */
   members: readonly number[] = [];
+  /** The change that fails. */
+  failing: string | null = null;
+  /** How often work starts just before a stop. */
+  lateWork = 0;
+  /** What the daemon has stored. */
+  orders: Orders | null = null;
+  cephfs: 'empty' | 'copied' | 'compared' | 'in use' = 'empty';
   readonly details: string[] = [];
   readonly drained = new Set<string>();
   readonly containerSettings: Record<string, string | undefined> = {};
@@ -68,8 +80,19 @@ export class SimulatedSite implements Disposable {
 
   changed(what: string): void {
     this.log.push(what);
-    if (this.#mustHaveQuorum && this.#voters() < 2) this.#violations.push(`no quorum after ${what}`);
+    if (what === this.failing) throw new Error(`cannot ${what}`);
+    // A cluster that is stopped for the move of its share has no users.
+    const isStopped = (): boolean => [...this.#servers.values()].some(({ facts }) => facts.record?.move !== undefined);
+    if (this.#mustHaveQuorum && this.#voters() < 2 && !isStopped()) this.#violations.push(`no quorum after ${what}`);
     this.requireConnection();
+  }
+
+  moveShare({ brick, facts }: SimulatedServer, step: MoveStep): void {
+    assert.ok(brick !== null && facts.record?.move?.step === 'files' && this.cephfs !== 'in use');
+    for (const { isOn, enabled } of this.#servers.values()) assert.ok(!isOn || !enabled.has(unitName('lab', 'daemon')));
+    if (step === 'copy') this.cephfs = 'copied';
+    if (step === 'compare' && this.cephfs === 'copied') this.cephfs = 'compared';
+    if (step === 'restoreOrders') this.orders = facts.record.move.orders ?? null;
   }
 
   async deploy(numbers: readonly number[], options: DeployOptions = {}): Promise<Report | undefined> {
@@ -81,9 +104,9 @@ export class SimulatedSite implements Disposable {
       makePlan: async () => {
         const fleet = await this.#survey(numbers);
         requireUsableServers(fleet);
-        return makePlan(fleet, targetOf(fleet, settings), this.parts, environment.paths);
+        return makePlan(fleet, targetOf(fleet, settings), this.parts, environment.paths, await surveyBricks(fleet, environment.paths));
       },
-      approve: async (plan) => approve(await describePlan(plan)),
+      approve: async (plan) => approve(await describePlan(plan), plan),
       onPhase: () => undefined,
     }).finally(() => assert.deepEqual(this.#violations, []));
     return session?.report;
@@ -212,6 +235,18 @@ export class SimulatedSite implements Disposable {
       onDetail: (text) => void this.details.push(text),
       waitTimeoutMs: 10_000,
       isForced,
+      shutdownOf: () => ({
+        hasDaemon: async () => this.orders !== null,
+        awaitWork: async () => this.changed('await work'),
+        saveState: async () => {
+          this.changed('save state');
+          return { hasWork: this.lateWork-- > 0 };
+        },
+        tearDown: async () => {
+          this.orders = null;
+          this.changed('teardown');
+        },
+      }),
       workloadOf: () => ({
         problem: async () => null,
         isPaused: async () => false,
@@ -232,7 +267,7 @@ export class SimulatedSite implements Disposable {
 const networkConfig = ({ hosts }: Deployment): string => hosts.map(({ meshAddress }) => meshAddress).join();
 const storeConfig = ({ version, values }: Deployment, secret?: string): string => `${version} ${values['store']} ${secret}`;
 
-function targetOf({ record }: Fleet, { hasImage = true, ...settings }: DeployOptions): Target {
+function targetOf({ record }: Fleet, { hasImage = true, hasGlusterfs = false, ...settings }: DeployOptions): Target {
   const engine = { kind: 'installed', folder: null } as const;
   const deployment = {
     id: record?.deployment.id ?? randomUUID(),
@@ -245,6 +280,7 @@ function targetOf({ record }: Fleet, { hasImage = true, ...settings }: DeployOpt
     mesos: engine,
     calico: engine,
     image: { tag: 'first', archive: '' },
+    ...(!hasGlusterfs && { ceph: { folder: '', storeMib: 4_096 } }),
     values: {},
     ...settings,
   };
@@ -254,7 +290,7 @@ function targetOf({ record }: Fleet, { hasImage = true, ...settings }: DeployOpt
     program: [{ path: `versions/${deployment.version}`, sizeMib: 200, pack: emptyArchive }],
     artifacts: [{ path: `images/${deployment.image.tag}`, sizeMib: 600, pack: hasImage ? emptyArchive : null }],
     packages: null,
-    release: { formats: {}, etcdMinor: 5 },
+    release: { formats: hasGlusterfs ? {} : { ceph: 1 }, etcdMinor: 5 },
     imageInputs: deployment.image.tag,
   };
 }

@@ -1,12 +1,11 @@
 /** The evacuation of all containers before an upgrade stops the cluster. The statechart's own cases are in its model. */
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import type { LostVariable, SavedKernels } from '../../../../src/domain/jupyter/kernels.ts';
-import { clusterEvacuation } from '../../../../src/modes/local/upgrade/evacuate.ts';
-import type { Supervisor } from '../../../../src/modes/local/upgrade/supervisors.ts';
-import type { KernelWaitRequest } from '../../../../src/operations/kernel-wait.ts';
-import { createOutput } from '../../../../src/util/output.ts';
-import { until } from '../../../support/deadline.ts';
+import type { LostVariable, SavedKernels } from '../../../src/domain/jupyter/kernels.ts';
+import { clusterEvacuation, type Supervisor } from '../../../src/operations/evacuate.ts';
+import type { KernelWaitRequest } from '../../../src/operations/kernel-wait.ts';
+import { createOutput } from '../../../src/util/output.ts';
+import { until } from '../../support/deadline.ts';
 
 /** A container with one kernel, whose notebook has the container's name. */
 function container(id: string, busy: boolean, result: Partial<SavedKernels> = {}) {

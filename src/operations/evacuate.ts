@@ -1,16 +1,47 @@
 /** Runs the daemon's `evacuation` statechart for every container, before an upgrade stops the cluster. */
 import { createActor, fromPromise, setup, toPromise } from 'xstate';
-import type { EventCode, RegentEvent } from '../../../domain/events/catalog.ts';
-import { awaitedWork, type KernelWait } from '../../../domain/jupyter/kernels.ts';
-import type { Survey } from '../../../machines/changes/local-change.machine.ts';
-import { awaitedMibOf, evacuationMachine } from '../../../machines/kernels/evacuation.machine.ts';
-import type { EvacuationToCluster } from '../../../machines/shared/events.ts';
-import { limits } from '../../../machines/shared/limits.ts';
-import type { Reported } from '../../../machines/shared/report.ts';
-import type { Output } from '../../../util/output.ts';
-import { countdownOf, type Countdown } from '../../../operations/deadline.ts';
-import { printOutcome, waitReporter, type KernelWaitRequest } from '../../../operations/kernel-wait.ts';
-import type { Supervisor } from './supervisors.ts';
+import { kernelCommands } from '../adapters/ssh/kernels.ts';
+import { lastLine } from '../adapters/ssh/output.ts';
+import { RegentError } from '../domain/errors.ts';
+import type { EventCode, RegentEvent } from '../domain/events/catalog.ts';
+import { awaitedWork, maxKernelWaitMs, type KernelWait } from '../domain/jupyter/kernels.ts';
+import type { ReachableNode } from '../domain/mesos/observations.ts';
+import type { Survey } from '../machines/changes/local-change.machine.ts';
+import { awaitedMibOf, evacuationMachine } from '../machines/kernels/evacuation.machine.ts';
+import type { EvacuationToCluster } from '../machines/shared/events.ts';
+import { limits } from '../machines/shared/limits.ts';
+import type { Reported } from '../machines/shared/report.ts';
+import type { NodeShell } from '../ports/node-shell.ts';
+import type { Output } from '../util/output.ts';
+import type { CommandResult } from '../util/process.ts';
+import { countdownOf, type Countdown } from './deadline.ts';
+import { printOutcome, waitReporter, type KernelWaitRequest } from './kernel-wait.ts';
+
+export interface Supervisor extends Pick<NodeShell, 'listKernels' | 'saveKernels'> {
+  /** Only names the container in messages. */
+  readonly node: ReachableNode;
+}
+
+/** @param run runs a command in root's Bash in the container */
+export function supervisorOver(
+  name: string,
+  run: (command: string, timeoutMs: number) => Promise<Pick<CommandResult, 'exitCode' | 'stdout' | 'stderr'>>,
+): Supervisor {
+  const commands = (timeoutMs: number): ReturnType<typeof kernelCommands> =>
+    kernelCommands({
+      async run(_, operation, command) {
+        const { exitCode, stdout, stderr } = await run(command, timeoutMs);
+        if (exitCode === 0) return stdout;
+        throw new RegentError('REGENT_NODE_FAILED', `${operation} in ${name} failed (${exitCode}): ${lastLine(stderr)}`);
+      },
+    });
+  return {
+    node: { taskId: name, address: '' },
+    listKernels: commands(limits.kernelPollMs).listKernels,
+    saveKernels: (node, deadline, signal) =>
+      commands(Math.min(deadline.withinMs + deadline.extraMs + limits.kernelPollMs, maxKernelWaitMs)).saveKernels(node, deadline, signal),
+  };
+}
 
 export interface ClusterEvacuation {
   /** Waits for the work in each container, and saves its variables. */
