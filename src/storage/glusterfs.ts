@@ -1,6 +1,9 @@
 /**
  * Reads the GlusterFS volume in which releases up to 0.8.0 kept the share, for its migration. A brick alone may lack changes that have not
- * healed, so the copy goes through a client, which compares the bricks. It may heal them, as the volume's own clients did.
+ * healed, so the copy goes through clients, which read each file from a brick that no other one blames.
+ *
+ * A client only repairs the names that an outdated brick lacks, without which it cannot open a replaced file. That brick stays blamed for
+ * them. Every other heal is off, because it can lose the files of a folder that was renamed.
  */
 import { spawn } from 'node:child_process';
 import { existsSync, mkdirSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
@@ -77,11 +80,7 @@ function brickVolfile({ brick, replica, address, scratch }: BrickServer): string
           // Requires a privileged source port.
           'rpc-auth-allow-insecure': 'off',
         };
-  const index = {
-    'index-base': join(brick, '.glusterfs/indices'),
-    'xattrop-dirty-watchlist': 'trusted.afr.dirty',
-    'xattrop-pending-watchlist': 'trusted.afr.share-',
-  };
+  const index = { 'index-base': join(brick, '.glusterfs/indices'), 'xattrop-pending-watchlist': 'trusted.afr.share-' };
   return writeVolfile(scratch, `brick-${replica}`, [
     translator('posix', 'storage/posix', { directory: brick, reserve: 0, 'health-check-interval': 0 }),
     translator('locks', 'features/locks', {}, ['posix']),
@@ -146,22 +145,25 @@ function clientVolfile(bricks: readonly BrickPlace[], scratch: string): string {
   );
   const replication = {
     'afr-pending-xattr': names.join(','),
-    // One brick alone may be out of date.
+    // A larger quorum would refuse a file that only one of these bricks has. Without any, a doubtful file is read from the first brick.
     'quorum-type': 'fixed',
-    'quorum-count': 2,
+    'quorum-count': 1,
     // If the bricks blame each other for a file, two that agree win.
-    'favorite-child-policy': 'majority',
-    // Merges a folder that has different new entries on different bricks.
-    'entry-self-heal': 'on',
-    'heal-wait-queue-length': 10_000,
-    'metadata-self-heal': 'on',
+    'favorite-child-policy': bricks.length > 2 ? 'majority' : 'none',
+    'choose-local': 'off',
+    'entry-self-heal': 'off',
+    'metadata-self-heal': 'off',
     'data-self-heal': 'off',
   };
   const replicate = bricks.length > 1 ? [translator('share-replicate-0', 'cluster/replicate', replication, names)] : [];
   return writeVolfile(scratch, 'client', [...clients, ...replicate]);
 }
 
+/** Identifies the log message about a lost brick. */
+const disconnected = '[MSGID: 114018]';
+
 const clientOptions = [
+  '--log-level=INFO',
   '--read-only',
   '--acl',
   '--capability',
@@ -173,7 +175,8 @@ const clientOptions = [
 ];
 
 /**
- * Each use starts a new client with an empty cache, and fails unless all of `bricks` are connected.
+ * Each use starts new clients with empty caches, and fails unless all of `bricks` stay connected. A file cannot be read if every copy
+ * is blamed, and no two agree.
  * @param bricks every intact brick
  * @param replicas how many bricks the volume had
  * @throws {MachineError} if these bricks may lack an acknowledged change
@@ -183,27 +186,24 @@ export function volumeSource(bricks: readonly BrickPlace[], scratch: string, rep
     throw new MachineError(`only ${bricks.length} of ${replicas} GlusterFS bricks are intact, and ${bricksNeeded(replicas)} must be`);
   const volfile = clientVolfile(bricks, scratch);
   const folder = join(scratch, 'volume');
+  // If every copy of a folder is blamed, or none, each may have entries that the others lack, and a client lists only one. So each brick
+  // has a client that prefers it, and an overlay merges their listings.
   const script = `
-    volfile=$1; shift
+    volfile=$1 layers=; shift
     fail() { echo "$1" >&2; exit 1; }
-    reports() { grep -qsx "$2" "$0"/.meta/graphs/active/$1/private; }
-    start_client() {
-      mkdir -p "$0" && glusterfs --log-level=WARNING --log-file="$volfile.log" --volfile="$volfile" ${clientOptions.join(' ')} "$0" &&
-        mountpoint -q "$0" || fail 'cannot mount the GlusterFS volume: too few of its bricks answer'
+    is_connected() { grep -qsx 'connected = 1' "$1/.meta/graphs/active/$2/private"; }
+    rm -f "$0"-*.log
+    for k in ${[...bricks.keys()].join(' ')}; do
+      mkdir -p "$0" "$0-$k"
+      glusterfs ${clientOptions.join(' ')} --xlator-option=share-replicate-0.read-subvolume-index=$k \\
+        --log-file="$0-$k.log" --volfile="$volfile" "$0-$k" && mountpoint -q "$0-$k" || fail 'cannot mount the GlusterFS volume'
       for client in ${bricks.map(({ replica }) => clientName(replica)).join(' ')}; do
-        reports $client 'connected = 1' || { sleep 4; reports $client 'connected = 1'; } || fail "the brick of $client does not answer"
+        is_connected "$0-$k" $client || fail "the GlusterFS brick of $client does not answer"
       done
-    }
-    # A folder heals in the background once it is used. Until then, its listing may lack what only another brick has.
-    until [ ${bricks.length} = 1 ]; do
-      start_client
-      folders=$(find "$0" -type d -printf . 2>/dev/null | wc -c)
-      while reports share-replicate-0 'healers = [1-9].*'; do sleep 0.1; done
-      umount -l "$0"
-      [ "$folders" != "\${known-}" ] || break
-      known=$folders
+      layers=$layers:$0-$k
     done
-    start_client
-    exec "$@"`;
+    ${bricks.length === 1 ? 'mount --bind "$0-0" "$0"' : 'mount -t overlay -o "ro,lowerdir=${layers#:}" bricks "$0"'} || exit
+    "$@" || exit
+    ! grep -qF '${disconnected}' "$0"-*.log || fail 'a GlusterFS brick was disconnected during the copy'`;
   return { folder, wrapper: ['sh', '-c', script, folder, volfile], excluded: [`/${healFolderPrefix}*`] };
 }

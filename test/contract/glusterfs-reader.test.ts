@@ -1,11 +1,12 @@
 import assert from 'node:assert/strict';
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, renameSync, rmSync, statSync } from 'node:fs';
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, renameSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, test, type TestContext } from 'node:test';
 import { brickMib, isIntactBrick, serveBrick, volumeSource } from '../../src/storage/glusterfs.ts';
 import { copyShare, requireSameFiles } from '../../src/storage/share-copy.ts';
 import { command } from '../../src/util/process.ts';
+import { waitUntil } from '../../src/util/wait.ts';
 import { changeVolume } from '../support/glusterfs-volume.ts';
 import { isInNamespace, rerunInNamespace } from './namespace.ts';
 
@@ -42,10 +43,24 @@ const filesIn = (folder: string): Record<string, string> =>
       .map((path) => [path, readFileSync(join(folder, path), 'utf8').trim()]),
   );
 
-const before = 'mkdir d old gone; for f in d/kept d/changed d/deleted d/replaced old/inner gone/inner top; do echo 1 >$f; done';
+const describeBricks = (bricks: readonly string[]): Promise<string> =>
+  command('find', [...bricks, '-mindepth', '1', '-name', '.glusterfs', '-prune', '-o', '-printf', '%p %s %T@\\n']);
+
+const before =
+  'mkdir -p d old gone z/sub; for f in z/sub/inner d/kept d/changed d/deleted d/replaced old/inner gone/inner top; do echo 1 >$f; done';
 const missed = `echo 2 >d/changed; echo 2 >d/created; rm -r d/deleted gone top; echo 2 >d/new; mv d/new d/replaced; mv old renamed
-  mkdir fresh; echo 2 >fresh/inner; chmod 600 d/kept; touch -d @1000000000 d/kept`;
-const after = { 'd/kept': '1', 'd/changed': '2', 'd/created': '2', 'd/replaced': '2', 'renamed/inner': '1', 'fresh/inner': '2' };
+  mv z a; mkdir z; echo 2 >z/inner; mkdir fresh; echo 2 >fresh/inner; chmod 600 d/kept; touch -d @1000000000 d/kept; ln d/kept link; setfacl -m u:56:- d/kept; setfacl -dm u:56:r fresh`;
+const after = {
+  'a/sub/inner': '1',
+  'z/inner': '2',
+  link: '1',
+  'd/kept': '1',
+  'd/changed': '2',
+  'd/created': '2',
+  'd/replaced': '2',
+  'renamed/inner': '1',
+  'fresh/inner': '2',
+};
 
 function cases(): void {
   for (const [replicas, stale, reading] of [
@@ -60,10 +75,13 @@ function cases(): void {
       await changeVolume(volume.bricks, before);
       await changeVolume(volume.bricks, missed, [stale]);
       assert.equal(readFileSync(join(volume.bricks[stale] ?? '', 'd/changed'), 'utf8'), '1\n');
+      const stored = await describeBricks(volume.bricks.toSpliced(stale, 1));
       const target = await copy(volume, reading);
+      assert.equal(await describeBricks(volume.bricks.toSpliced(stale, 1)), stored);
       assert.deepEqual(filesIn(target), after);
-      const { mode, mtimeMs } = statSync(join(target, 'd/kept'));
-      assert.deepEqual([mode & 0o777, mtimeMs], [0o600, 1e12]);
+      const { mode, mtimeMs, nlink } = statSync(join(target, 'd/kept'));
+      assert.deepEqual([mode & 0o777, mtimeMs, nlink], [0o600, 1e12, 2]);
+      assert.match(await command('getfacl', ['-n', join(target, 'd/kept'), join(target, 'fresh')]), /^user:56:---[^]*default:user:56:r--/m);
     });
 
   test('a copy has the files that each of two bricks got while the other was down', async (t) => {
@@ -72,6 +90,36 @@ function cases(): void {
     await changeVolume(volume.bricks, 'echo 1 >d/a', [0]);
     await changeVolume(volume.bricks, 'echo 2 >d/b', [1]);
     assert.deepEqual(filesIn(await copy(volume)), { 'd/a': '1', 'd/b': '2' });
+  });
+
+  test('a copy fails on a file that each of two bricks changed while the other was down', async (t) => {
+    const volume = newVolume(t, 2);
+    await changeVolume(volume.bricks, 'echo 1 >f');
+    await changeVolume(volume.bricks, 'echo 2 >f', [0]);
+    await changeVolume(volume.bricks, 'echo 3 >f', [1]);
+    await assert.rejects(copy(volume), /\/f".*Input\/output error/);
+  });
+
+  test('a brick that has lost files unnoticed hides none', async (t) => {
+    const volume = newVolume(t, 3);
+    await changeVolume(volume.bricks, 'mkdir d; echo 1 >d/a; echo 2 >d/b; echo 3 >d/c');
+    for (const [k, name] of ['a', 'b', 'c'].entries()) rmSync(join(volume.bricks[k] ?? '', 'd', name));
+    assert.deepEqual(filesIn(await copy(volume)), { 'd/a': '1', 'd/b': '2', 'd/c': '3' });
+  });
+
+  test('a copy fails if it loses a brick', async (t) => {
+    const { folder, bricks } = newVolume(t, 2);
+    await changeVolume(bricks, 'echo 1 >f');
+    const scratch = join(folder, 'scratch');
+    await using servers = new AsyncDisposableStack();
+    const [lost] = await Promise.all(bricks.map(async (brick, replica) => servers.use(await serveBrick({ brick, replica, scratch }))));
+    const { wrapper } = volumeSource([{ replica: 0 }, { replica: 1 }], scratch, 2);
+    const wait = `touch ${folder}/reading; while [ -e ${folder}/reading ]; do sleep 0.1; done; sleep 0.5`;
+    const reading = command('unshare', ['--pid', '--mount-proc', '--kill-child', ...wrapper, 'sh', '-c', wait]);
+    await waitUntil(() => existsSync(join(folder, 'reading')), 30_000);
+    await lost?.[Symbol.asyncDispose]();
+    rmSync(join(folder, 'reading'));
+    await assert.rejects(reading, /\): a GlusterFS brick was disconnected/);
   });
 
   test('a single brick is read whole, also after an interrupted change of addresses', async (t) => {
@@ -95,7 +143,7 @@ function cases(): void {
     const [first = ''] = volume.bricks;
     await changeVolume(volume.bricks, 'echo 1 >f');
     await assert.rejects(copy(volume, { served: [0, 2] }), /share-client-1 does not answer/);
-    await assert.rejects(copy(volume, { given: [0, 1], served: [0] }), /answer/);
+    await assert.rejects(copy(volume, { given: [0, 1], served: [0] }), /share-client-1 does not answer/);
     await assert.rejects(copy(volume, { given: [1] }), /only 1 of 3 GlusterFS bricks are intact/);
     rmSync(join(first, 'f'));
     assert.equal(isIntactBrick(first), false);
