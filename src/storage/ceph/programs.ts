@@ -4,11 +4,9 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { mkdir, rename } from 'node:fs/promises';
 import { join } from 'node:path';
 import { MachineError, errorMessageOf } from '../../domain/errors.ts';
-import { withLock } from '../../util/lock.ts';
 
 const sources = join(import.meta.dirname, 'root');
 const packages = 'ceph-mon,ceph-osd,ceph-mds,ceph-fuse,gcc,libc6-dev,libfuse3-dev,librados-dev';
-const buildLockWaitMs = 15 * 60_000;
 
 /** Names the root after Regent's own files in it. Two roots of one name may have different patch releases of Ceph. */
 export function cephRootName(): string {
@@ -23,6 +21,7 @@ export async function provideCeph(cache: string, log: (line: string) => void): P
   if (existsSync(target)) return target;
   const { unpackDebian } = await import('../../host/image/etcd-layer.ts');
   const { inTemporaryFolder, run, timed } = await import('../../host/image/steps.ts');
+  const { Installer } = await import('../../host/needs/installer.ts');
   const build = async (folder: string): Promise<void> => {
     const [debian, root] = [join(folder, 'debian'), join(folder, 'root')];
     await unpackDebian(packages, debian, folder);
@@ -33,7 +32,8 @@ export async function provideCeph(cache: string, log: (line: string) => void): P
     await run('sync', ['--file-system', root]);
     await rename(root, target);
   };
-  await withLock("Ceph's root", buildLockWaitMs, async () => {
+  // An installation deletes the cache's temporary folders, unless it must wait for this lock.
+  await Installer.run(cache, log, async () => {
     if (!existsSync(target)) await timed(log, 'Ceph from Debian 14', () => inTemporaryFolder(cache, build));
   });
   return target;
