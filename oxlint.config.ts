@@ -74,7 +74,7 @@ const harmlessAdapters = [
   'disk-waits',
   'egress/{channel,listed-networks}',
   'etcd/measure',
-  '{gateway-client,heal-backlog,host-probe,load-counters,local-addresses,oidc-settings,readiness,timeouts}',
+  '{gateway-client,host-probe,load-counters,local-addresses,oidc-settings,readiness,timeouts}',
   'mesos/{access,operator}',
   'notify/destinations',
   'ssh/{jobs,operator-login,reload,renewal,scripts}',

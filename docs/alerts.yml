@@ -36,12 +36,26 @@ groups:
         annotations:
           summary: 'Jupyter of {{ $labels.cluster }} keeps moving, which can restart kernels. Check the CPU load and the network.'
 
+      - alert: RegentStorageReplicaOffline
+        expr: max by (cluster, host) (regent_storage_replica_online) == 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: 'The storage replica on {{ $labels.host }} of {{ $labels.cluster }} is offline. Run regent status.'
+
       - alert: RegentStorageHealPending
         expr: max by (cluster) (regent_storage_heal_pending_entries) > 0
         for: 15m
         labels: { severity: warning }
         annotations:
-          summary: 'Files of {{ $labels.cluster }} are not on every replica. Check for an offline brick or split brain.'
+          summary: 'Files of {{ $labels.cluster }} still lack a copy on a replica. regent status shows the recovery, and any offline replica.'
+
+      - alert: RegentStorageNearlyFull
+        expr: min by (cluster) (regent_storage_free_bytes / regent_storage_size_bytes) < 0.15
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: 'The storage of {{ $labels.cluster }} has less than 15% free. Delete files, or raise storage-size.'
 
       - alert: RegentEtcdNearQuota
         expr: max by (cluster) (regent_etcd_used_bytes) / max by (cluster) (regent_etcd_quota_bytes) > 0.8

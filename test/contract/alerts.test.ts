@@ -44,13 +44,30 @@ const cases: Readonly<Record<string, Case>> = {
     },
     firesAtMinute: 34,
   },
+  RegentStorageReplicaOffline: {
+    series: {
+      'regent_storage_replica_online{cluster="bad",host="a"}': '0x5',
+      'regent_storage_replica_online{cluster="bad",host="b"}': '1x5',
+      'regent_storage_replica_online{cluster="reboot",host="a"}': '0x3 1 1',
+    },
+    firesAtMinute: 5,
+  },
   RegentStorageHealPending: {
     series: {
-      'regent_storage_heal_pending_entries{cluster="bad",brick="a"}': '4x15',
-      'regent_storage_heal_pending_entries{cluster="bad",brick="b"}': '0x15',
+      'regent_storage_heal_pending_entries{cluster="bad",host="a"}': '4x15',
+      'regent_storage_heal_pending_entries{cluster="bad",host="b"}': '0x15',
       'regent_storage_heal_pending_entries{cluster="healed"}': '90x10 0x5',
     },
     firesAtMinute: 15,
+  },
+  RegentStorageNearlyFull: {
+    series: {
+      'regent_storage_free_bytes{cluster="bad"}': '14x5',
+      'regent_storage_size_bytes{cluster="bad"}': '100x5',
+      'regent_storage_free_bytes{cluster="above"}': '16x5',
+      'regent_storage_size_bytes{cluster="above"}': '100x5',
+    },
+    firesAtMinute: 5,
   },
   RegentEtcdNearQuota: {
     series: {

@@ -10,7 +10,6 @@ import { configuredAccess, refuseContainerFiles } from '../../src/adapters/backu
 import { readHostFiles } from '../../src/adapters/backup/host-files.ts';
 import { restic } from '../../src/adapters/backup/restic.ts';
 import { contentOf } from '../../src/adapters/clients/etcd-transport.ts';
-import { healBacklog } from '../../src/adapters/heal-backlog.ts';
 import { readNotifyConfig } from '../../src/adapters/notify/destinations.ts';
 import { readSecretFile } from '../../src/adapters/setting-files.ts';
 import { ensureKeyFile } from '../../src/adapters/store/key-file.ts';
@@ -48,7 +47,6 @@ describe("the user's paths in a daemon", { skip: process.getuid?.() !== 0 && 'mo
       const failing = [
         configuredAccess({ backupRepository: join(folder, 'backups'), backupPasswordFile: ownSecret }),
         configuredAccess({ backupRepository: scratch, backupPasswordFile: secret }),
-        healBacklog(folder),
         ...Array.from({ length: 20 }, () => readNotifyConfig(secret)),
       ].map((call) => assert.rejects(call, /does not respond/));
       const continuing = Promise.all([

@@ -2,6 +2,7 @@
 import { verifyCluster } from '../../api/routes/diagnostics.ts';
 import { getHosts } from '../../api/routes/hosts.ts';
 import type { Feature } from '../../daemon/context.ts';
+import { storageCollector } from '../../daemon/metrics/storage.ts';
 import type { OwnNetwork } from '../../domain/egress/own-networks.ts';
 import { replicasOf, type Replicas } from '../../domain/jupyter/daemon-report.ts';
 import { controlHosts } from './deployment.ts';
@@ -31,6 +32,14 @@ export const deployedHosts: Feature = ({ settings: { name }, api, status, extend
     }),
   );
 
+  collectors.set(
+    'storage',
+    storageCollector(async () => {
+      if (readPlacement(name).deployment.ceph === undefined) return null;
+      const hosts = (await survey()).hosts.filter(({ isControl }) => isControl);
+      return hosts.map(({ name: host, report }) => ({ host, replica: report?.brick ?? null, space: report?.space ?? null }));
+    }),
+  );
   collectors.set('hosts', async () => {
     const surveyed = await survey();
     const { hosts, floatingAddress } = surveyed;
