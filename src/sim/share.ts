@@ -1,15 +1,15 @@
 /**
- * The simulated share, modelled on a GlusterFS volume with three replicas. A client writes to all bricks that it reaches, and needs a
- * majority. A read returns the newest copy and repairs stale bricks. A lost brick stalls all clients until it times out, and returns empty.
+ * The simulated share, which has three replicas. A client writes to all that it reaches, and needs a majority. A read returns the newest
+ * copy and repairs stale replicas. A lost replica stalls all clients until it is fenced, and returns empty. keepers.ts runs the fencing.
  */
 import type { Network, Place } from './network.ts';
 import type { VirtualClock } from './virtual-clock.ts';
 
-/** The error (ENOTCONN) that a client gets if it reaches no majority of the bricks. */
+/** The error (ENOTCONN) that a client gets if it reaches no majority of the replicas. */
 const notConnected = 'Transport endpoint is not connected';
 /** Age at which a probe deletes an earlier probe's file, matching the real probe's `find -mmin +1`. */
 const leftoverMs = 60_000;
-const brickCount = 3;
+const replicaCount = 3;
 
 interface Copy {
   /** `null` marks a deleted file. */
@@ -18,7 +18,7 @@ interface Copy {
   readonly writtenMs: number;
 }
 
-interface Brick {
+interface Replica {
   readonly agentId: Place;
   readonly files: Map<string, Copy>;
   isLost: boolean;
@@ -31,8 +31,8 @@ export class SimShare {
   readonly unmounted = new Map<Place, Map<string, string>>();
   readonly #clock: VirtualClock;
   readonly #network: Network;
-  readonly #bricks: Brick[] = [];
-  /** Clients that are stalled until a lost brick times out, in arrival order; `null` if there is no stall. */
+  readonly #replicas: Replica[] = [];
+  /** Clients that are stalled until a lost replica is fenced, in arrival order; `null` if there is no stall. */
   #waiting: (() => void)[] | null = null;
   #version = 0;
   #probes = 0;
@@ -42,15 +42,15 @@ export class SimShare {
     this.#network = network;
   }
 
-  /** Registers an agent. The first `brickCount` agents each get a brick. */
+  /** Registers an agent. The first `replicaCount` agents each get a replica. */
   addAgent(agentId: Place): void {
-    if (this.#bricks.length < brickCount) this.#bricks.push({ agentId, files: new Map(), isLost: false });
+    if (this.#replicas.length < replicaCount) this.#replicas.push({ agentId, files: new Map(), isLost: false });
   }
 
-  /** Erases a brick and stalls all reads and writes for `stallMs`. Returns false, and erases nothing, if the volume is already degraded. */
-  loseBrick(agentId: Place, stallMs: number): boolean {
-    const lost = this.#bricks.find((brick) => brick.agentId === agentId);
-    if (lost === undefined || this.#bricks.some((brick) => brick.isLost) || this.#waiting !== null || !this.#heal()) return false;
+  /** Erases a replica and stalls all reads and writes for `stallMs`. Returns false, and erases nothing, if the share is degraded. */
+  loseReplica(agentId: Place, stallMs: number): boolean {
+    const lost = this.#replicas.find((replica) => replica.agentId === agentId);
+    if (lost === undefined || this.#replicas.some((replica) => replica.isLost) || this.#waiting !== null || !this.#heal()) return false;
     lost.isLost = true;
     lost.files.clear();
     this.#waiting = [];
@@ -58,13 +58,13 @@ export class SimShare {
     return true;
   }
 
-  /** Restores a lost brick and heals it from the others. */
+  /** Restores a lost replica and heals it from the others. */
   bringBack(agentId: Place): void {
-    const back = this.#bricks.find((brick) => brick.agentId === agentId && brick.isLost);
+    const back = this.#replicas.find((replica) => replica.agentId === agentId && replica.isLost);
     if (back === undefined) return;
-    // All bricks are consulted, because any single one may have missed a write.
-    for (const path of new Set(this.#bricks.flatMap(({ files }) => [...files.keys()]))) {
-      const newest = newestOf(this.#bricks, path);
+    // All replicas are consulted, because any single one may have missed a write.
+    for (const path of new Set(this.#replicas.flatMap(({ files }) => [...files.keys()]))) {
+      const newest = newestOf(this.#replicas, path);
       if (newest !== null) back.files.set(path, newest);
     }
     back.isLost = false;
@@ -74,7 +74,7 @@ export class SimShare {
     this.unmounted.clear();
     this.isAway = false;
     this.#goOn();
-    for (const { agentId } of this.#bricks) this.bringBack(agentId);
+    for (const { agentId } of this.#replicas) this.bringBack(agentId);
   }
 
   /** @param isAlive checked after any stall, so that a client that died meanwhile writes nothing */
@@ -83,7 +83,7 @@ export class SimShare {
     if (isAlive()) this.writeNow(client, path, text);
   }
 
-  /** Writes a file, ignoring any stall. Throws if the client reaches no majority of the bricks. */
+  /** Writes a file, ignoring any stall. Throws if the client reaches no majority of the replicas. */
   writeNow(client: Place, path: string, text: string | null): void {
     const local = this.unmounted.get(client);
     if (local !== undefined) {
@@ -92,24 +92,24 @@ export class SimShare {
       return;
     }
     const copy: Copy = { text, version: ++this.#version, writtenMs: this.#clock.now() };
-    for (const brick of this.#reached(client)) brick.files.set(path, copy);
+    for (const replica of this.#reached(client)) replica.files.set(path, copy);
   }
 
   /** Whether a client can use the share without blocking. */
   isThere(client: Place): boolean {
     if (this.unmounted.has(client)) return true;
-    return !this.isAway && this.#waiting === null && this.#reachable(client).length * 2 > this.#bricks.length;
+    return !this.isAway && this.#waiting === null && this.#reachable(client).length * 2 > this.#replicas.length;
   }
 
   /** The paths that start with a prefix, as a client sees them. */
   list(client: Place, prefix: string): readonly string[] {
-    const paths = [this.unmounted.get(client) ?? this.#bricks.map(({ files }) => files)].flat().flatMap((files) => [...files.keys()]);
+    const paths = [this.unmounted.get(client) ?? this.#replicas.map(({ files }) => files)].flat().flatMap((files) => [...files.keys()]);
     return [...new Set(paths)].filter((path) => path.startsWith(prefix) && this.readNow(client, path) !== null);
   }
 
-  /** Agents that have a brick. */
+  /** Agents that have a replica. */
   get holders(): readonly Place[] {
-    return this.#bricks.map(({ agentId }) => agentId);
+    return this.#replicas.map(({ agentId }) => agentId);
   }
 
   async read(client: Place, path: string): Promise<string | null> {
@@ -117,7 +117,7 @@ export class SimShare {
     return this.readNow(client, path);
   }
 
-  /** Reads a file, ignoring any stall. Throws if the client reaches no majority of the bricks. */
+  /** Reads a file, ignoring any stall. Throws if the client reaches no majority of the replicas. */
   readNow(client: Place, path: string): string | null {
     const local = this.unmounted.get(client);
     if (local !== undefined) return local.get(path) ?? null;
@@ -148,12 +148,12 @@ export class SimShare {
 
   /** The probe files that currently exist. */
   probesLeft(): readonly { readonly path: string; readonly writtenMs: number }[] {
-    const paths = new Set(this.#bricks.flatMap(({ files }) => [...files.keys()].filter((path) => path.startsWith('.probe-'))));
+    const paths = new Set(this.#replicas.flatMap(({ files }) => [...files.keys()].filter((path) => path.startsWith('.probe-'))));
     return [...paths].flatMap((path) => {
-      const copy = newestOf(this.#bricks, path);
+      const copy = newestOf(this.#replicas, path);
       if (copy !== null && copy.text !== null) return [{ path, writtenMs: copy.writtenMs }];
-      // A deletion marker can be dropped once no brick has the file.
-      if (this.#bricks.every(({ files }) => files.get(path)?.text == null)) for (const { files } of this.#bricks) files.delete(path);
+      // A deletion marker can be dropped once no replica has the file.
+      if (this.#replicas.every(({ files }) => files.get(path)?.text == null)) for (const { files } of this.#replicas) files.delete(path);
       return [];
     });
   }
@@ -169,34 +169,34 @@ export class SimShare {
     for (const resolve of waiting) resolve();
   }
 
-  /** The bricks that a client reaches. Throws unless they are a majority. */
-  #reached(client: Place): readonly Brick[] {
+  /** The replicas that a client reaches. Throws unless they are a majority. */
+  #reached(client: Place): readonly Replica[] {
     const reached = this.#reachable(client);
-    if (this.isAway || reached.length * 2 <= this.#bricks.length) throw new Error(notConnected);
+    if (this.isAway || reached.length * 2 <= this.#replicas.length) throw new Error(notConnected);
     return reached;
   }
 
-  #reachable(client: Place): readonly Brick[] {
-    return this.#bricks.filter(
+  #reachable(client: Place): readonly Replica[] {
+    return this.#replicas.filter(
       ({ agentId, isLost }) => !isLost && this.#network.reaches(client, agentId) && this.#network.reaches(agentId, client),
     );
   }
 
-  /** Copies missed writes to every brick, like GlusterFS self-heal. Returns false if a brick is lost or partitioned. */
+  /** Copies missed writes to every replica, like Ceph's recovery. Returns false if a replica is lost or partitioned. */
   #heal(): boolean {
-    const reach = (a: Brick, b: Brick): boolean => this.#network.reaches(a.agentId, b.agentId);
-    if (this.#bricks.some((a) => a.isLost || this.#bricks.some((b) => !reach(a, b)))) return false;
-    for (const path of new Set(this.#bricks.flatMap(({ files }) => [...files.keys()]))) {
-      const newest = newestOf(this.#bricks, path);
-      if (newest !== null) for (const { files } of this.#bricks) files.set(path, newest);
+    const reach = (a: Replica, b: Replica): boolean => this.#network.reaches(a.agentId, b.agentId);
+    if (this.#replicas.some((a) => a.isLost || this.#replicas.some((b) => !reach(a, b)))) return false;
+    for (const path of new Set(this.#replicas.flatMap(({ files }) => [...files.keys()]))) {
+      const newest = newestOf(this.#replicas, path);
+      if (newest !== null) for (const { files } of this.#replicas) files.set(path, newest);
     }
     return true;
   }
 }
 
-function newestOf(bricks: readonly Brick[], path: string): Copy | null {
+function newestOf(replicas: readonly Replica[], path: string): Copy | null {
   let newest: Copy | null = null;
-  for (const { files } of bricks) {
+  for (const { files } of replicas) {
     const copy = files.get(path);
     if (copy !== undefined && copy.version > (newest?.version ?? 0)) newest = copy;
   }

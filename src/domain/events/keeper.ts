@@ -2,7 +2,7 @@
 import { defineEvent, defineFailure } from './define.ts';
 
 export const keeperEvents = {
-  'storage.host_fenced': defineEvent('warning', { host: 'string' }, (f) => `fenced ${f.host} from the storage`),
+  'storage.host_fenced': defineEvent('warning', { hosts: 'strings' }, (f) => `fenced ${f.hosts.join(' and ')} from the storage`),
   'storage.host_excluded': defineEvent(
     'warning',
     { host: 'string', hosts: 'strings' },

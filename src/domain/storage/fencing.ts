@@ -13,12 +13,18 @@ export interface Member {
   readonly hasReplica: boolean;
 }
 
+/** `name` must leave the storage while it cannot reach `peer`. */
+export interface Exclusion {
+  readonly name: string;
+  readonly peer: string;
+}
+
 export interface KeeperReport {
   /** The hosts that this one has not reached for `lostRounds`. */
   readonly unreached: readonly string[];
-  readonly excluded: readonly string[];
+  readonly exclusions: readonly Exclusion[];
   readonly isWithdrawn: boolean;
-  /** The address of its client, which differs for each mount; `null` if none runs. */
+  /** The address of its client, which differs for each mount; `null` if none runs, and `unknown` if it has not responded to this keeper. */
   readonly client: string | null;
 }
 
@@ -26,35 +32,46 @@ export interface KeeperReport {
 export type Answer = KeeperReport | 'alive' | 'silent';
 
 export interface Peer extends Member {
-  /** Consecutive rounds. One of the first two is always 0. */
+  /** Consecutive rounds, like all counts here. */
   readonly silentRounds: number;
-  readonly reachedRounds: number;
   readonly unreportedRounds: number;
+  /** By host, the rounds in which this peer has reported it as unreached, although it answered here. */
+  readonly cutRounds: Readonly<Record<string, number>>;
   /** The latest one, however old. */
   readonly report: KeeperReport | null;
+  /** The address that it has last reported for its client. */
+  readonly client: string | null;
 }
 
-export interface Exclusion {
-  readonly name: string;
-  readonly rounds: number;
-  /** The rounds since a cut last involved the host. */
-  readonly calmRounds: number;
+interface OwnExclusion extends Exclusion {
+  /** The rounds in which the cut has been reported, and in which it has not. One of them is 0. */
+  readonly cutRounds: number;
+  readonly healedRounds: number;
 }
 
 export interface View {
   readonly self: Member;
   readonly peers: readonly Peer[];
-  readonly exclusions: readonly Exclusion[];
+  readonly exclusions: readonly OwnExclusion[];
 }
 
 /** Rounds are counted instead of time, so that a keeper that was stalled blames no other host. */
 export const lostRounds = 4;
-/** After a host returns, the others' reports name it as unreached for up to two rounds. */
-const settledRounds = 3;
+/** After a host returns, or a keeper resumes, reports can name a reachable host as unreached for two rounds. */
+const confirmedRounds = 3;
+export const unknownClient = 'unknown';
 
 export const initialView = (self: Member, members: readonly Member[]): View => ({
   self,
-  peers: watchedBy(self, members).map((each) => ({ ...each, silentRounds: 0, reachedRounds: 0, unreportedRounds: 0, report: null })),
+  peers: watchedBy(self, members).map(({ name, hasReplica }) => ({
+    name,
+    hasReplica,
+    silentRounds: 0,
+    unreportedRounds: 0,
+    cutRounds: {},
+    report: null,
+    client: null,
+  })),
   exclusions: [],
 });
 
@@ -62,62 +79,88 @@ export const initialView = (self: Member, members: readonly Member[]): View => (
 export const watchedBy = <T extends Member>(self: Member, members: readonly T[]): readonly T[] =>
   members.filter(({ name, hasReplica }) => name !== self.name && (hasReplica || self.hasReplica));
 
-const currentReport = ({ report, unreportedRounds }: Peer): KeeperReport | null => (unreportedRounds < lostRounds ? report : null);
-const misses = (peer: Peer, other: Member): boolean => currentReport(peer)?.unreached.includes(other.name) === true;
+const freshReport = ({ report, unreportedRounds }: Peer): KeeperReport | null => (unreportedRounds === 0 ? report : null);
 const isUnreached = ({ silentRounds }: Peer): boolean => silentRounds >= lostRounds;
-const isExcluded = ({ exclusions }: View, { name }: Member): boolean => exclusions.some((each) => each.name === name);
+const isWithdrawn = (peer: Peer): boolean => freshReport(peer)?.isWithdrawn === true;
+const hasExcluded = ({ exclusions }: View, name: string): boolean => exclusions.some((each) => each.name === name);
+
+const cutRoundsOf = (peers: readonly Peer[], one: string, other: string): number =>
+  Math.max(...peers.map(({ name, cutRounds }) => (name === one ? cutRounds[other] : name === other ? cutRounds[one] : 0) ?? 0));
 
 /** Adds the answers of one round. */
 export function observe(view: View, answers: Readonly<Record<string, Answer>>): View {
+  const isReached = (name: string): boolean => (answers[name] ?? 'silent') !== 'silent';
   const peers = view.peers.map((peer): Peer => {
-    const answer = answers[peer.name] ?? 'silent';
-    return {
-      ...peer,
-      silentRounds: answer === 'silent' ? peer.silentRounds + 1 : 0,
-      reachedRounds: answer === 'silent' ? 0 : peer.reachedRounds + 1,
-      ...(typeof answer === 'string' ? { unreportedRounds: peer.unreportedRounds + 1 } : { unreportedRounds: 0, report: answer }),
-    };
+    const report = answers[peer.name] ?? 'silent';
+    const silentRounds = report === 'silent' ? peer.silentRounds + 1 : 0;
+    if (typeof report === 'string') return { ...peer, silentRounds, unreportedRounds: peer.unreportedRounds + 1, cutRounds: {} };
+    const cutRounds = Object.fromEntries(report.unreached.filter(isReached).map((name) => [name, (peer.cutRounds[name] ?? 0) + 1]));
+    const client = report.client === unknownClient ? peer.client : report.client;
+    return { ...peer, silentRounds, unreportedRounds: 0, cutRounds, report, client };
   });
-  const cut = cutsOf({ ...view, peers }).flatMap((pair) => pair.map(({ name }) => name));
   const exclusions = view.exclusions
-    .map(({ name, rounds, calmRounds }) => ({ name, rounds: rounds + 1, calmRounds: cut.includes(name) ? 0 : calmRounds + 1 }))
-    .filter(({ calmRounds }) => calmRounds < 2 * lostRounds);
+    .map((each) =>
+      cutRoundsOf(peers, each.name, each.peer) > 0
+        ? { ...each, cutRounds: each.cutRounds + 1, healedRounds: 0 }
+        : { ...each, cutRounds: 0, healedRounds: each.healedRounds + 1 },
+    )
+    .filter(({ healedRounds }) => healedRounds < 2 * lostRounds);
   return { ...view, peers, exclusions };
 }
 
-/** The pairs of hosts that this replica reaches, and that do not reach each other. */
-function cutsOf({ self, peers }: View): readonly (readonly [Peer, Peer])[] {
-  const reached = self.hasReplica ? peers.filter(({ reachedRounds }) => reachedRounds >= settledRounds) : [];
-  return reached.flatMap((one, position) =>
-    reached.slice(position + 1).flatMap((other) => (misses(one, other) || misses(other, one) ? [[one, other] as const] : [])),
-  );
-}
-
-/** A cut that still pauses the storage, because both of its hosts take part. */
+/** Two hosts that this replica reaches, that do not reach each other, and of which it has excluded neither. */
 export function openCut(view: View): readonly [Peer, Peer] | undefined {
-  return cutsOf(view).find((pair) => !pair.some((peer) => isExcluded(view, peer) || currentReport(peer)?.isWithdrawn === true));
+  const peers = view.self.hasReplica ? view.peers.filter(({ name }) => !hasExcluded(view, name)) : [];
+  return peers
+    .flatMap((one, position) => peers.slice(position + 1).map((other) => [one, other] as const))
+    .find(([one, other]) => cutRoundsOf(peers, one.name, other.name) >= confirmedRounds);
 }
 
-/** Excludes one host of the open cut: one without a replica, or else one that does not run Jupyter. */
+/**
+ * The host of a cut that leaves wherever Jupyter runs. A replica is never given up for a host without one. A withdrawn host was chosen by
+ * an earlier keeper.
+ */
+export const obviousLeaver = (cut: readonly Peer[]): Peer | undefined => cut.find(({ hasReplica }) => !hasReplica) ?? cut.find(isWithdrawn);
+
+/** Excludes one host of the open cut: the obvious one, or else one that does not run Jupyter. */
 export function endCut(view: View, servingHost: string | null): View {
   const [one, other] = openCut(view) ?? [];
   if (one === undefined || other === undefined) return view;
-  const { name } = !one.hasReplica || (other.hasReplica && other.name === servingHost) ? one : other;
-  return { ...view, exclusions: [...view.exclusions, { name, rounds: 0, calmRounds: 0 }] };
+  const leaver = obviousLeaver([one, other]) ?? (other.name === servingHost ? one : other);
+  const peer = (leaver === one ? other : one).name;
+  return { ...view, exclusions: [...view.exclusions, { name: leaver.name, peer, cutRounds: 0, healedRounds: 0 }] };
 }
 
-/** The hosts to fence. An excluded host gets time to withdraw first, so that its programs never read from an evicted client. */
+/**
+ * The hosts to fence. Each gets time to stop its client first, so that its programs never read from an evicted one: a lost host one round
+ * more than it needs to notice its isolation, and an excluded host `lostRounds`.
+ */
 export function hostsToFence({ self, peers, exclusions }: View): readonly Peer[] {
-  const isLost = (peer: Peer): boolean =>
-    isUnreached(peer) && peers.some((witness) => witness.hasReplica && witness.silentRounds === 0 && misses(witness, peer));
-  const isOut = ({ name, report }: Peer): boolean =>
-    exclusions.some((each) => each.name === name && (report?.isWithdrawn === true || each.rounds >= lostRounds));
+  const isLost = ({ name, silentRounds }: Peer): boolean =>
+    silentRounds > lostRounds && peers.some((witness) => witness.hasReplica && freshReport(witness)?.unreached.includes(name) === true);
+  const isOut = (peer: Peer): boolean =>
+    exclusions.some(({ name, cutRounds }) => name === peer.name && (isWithdrawn(peer) || cutRounds >= lostRounds));
   return self.hasReplica ? peers.filter((peer) => isLost(peer) || isOut(peer)) : [];
 }
 
-/** The host that has excluded this one; `null` if none has. */
-export const excluderOf = ({ self, peers }: View): string | null =>
-  peers.find((peer) => currentReport(peer)?.excluded.includes(self.name) === true)?.name ?? null;
+/** Whether a fenced host is still away. Once it is back, its next loss needs another fence. */
+export const isAway = (view: View, name: string): boolean =>
+  hasExcluded(view, name) || view.peers.some((peer) => peer.name === name && isUnreached(peer));
+
+const exclusionsBy = ({ self }: View, replicas: readonly Peer[]): readonly Exclusion[] =>
+  replicas.flatMap(({ report }) => report?.exclusions.filter(({ name }) => name === self.name) ?? []);
+
+/** Whether this host is excluded for a cut that it sees itself. An old report counts, so that the exclusion outlasts its keeper. */
+export function mustWithdraw(view: View): boolean {
+  const reached = view.peers.filter((peer) => !isUnreached(peer));
+  return exclusionsBy(view, reached).some(({ peer }) => !reached.some(({ name }) => name === peer));
+}
+
+/** After a cut has healed, the host waits for the end of its exclusion, so that a flapping link does not keep pausing the storage. */
+export function mayReturn(view: View): boolean {
+  const reporting = view.peers.filter(({ unreportedRounds }) => unreportedRounds < lostRounds);
+  return !mustWithdraw(view) && exclusionsBy(view, reporting).length === 0;
+}
 
 export function isIsolated({ self, peers }: View): boolean {
   const replicas = peers.filter(({ hasReplica }) => hasReplica);
@@ -126,15 +169,11 @@ export function isIsolated({ self, peers }: View): boolean {
 }
 
 /** The clients that have exited between two views. Their sessions would block other hosts until they time out. */
-export function exitedClients(before: View, after: View): readonly string[] {
-  return before.peers.flatMap(({ report }, position) =>
-    report?.client == null || report.client === after.peers[position]?.report?.client ? [] : report.client,
-  );
-}
+export const exitedClients = (before: View, after: View): readonly string[] =>
+  before.peers.flatMap(({ client }, position) => (client === null || client === after.peers[position]?.client ? [] : client));
 
-export const reportOf = ({ peers, exclusions }: View, isWithdrawn: boolean, client: string | null): KeeperReport => ({
+export const reportOf = ({ peers, exclusions }: View, own: Pick<KeeperReport, 'isWithdrawn' | 'client'>): KeeperReport => ({
   unreached: peers.filter(isUnreached).map(({ name }) => name),
-  excluded: exclusions.map(({ name }) => name),
-  isWithdrawn,
-  client,
+  exclusions: exclusions.map(({ name, peer }) => ({ name, peer })),
+  ...own,
 });

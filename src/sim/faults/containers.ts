@@ -269,16 +269,16 @@ export const containerFaults = [
   },
   {
     name: 'lose-brick',
-    help: 'a storage brick loses its data, and the storage stalls until the brick times out',
+    help: 'a storage replica loses its data, and the storage stalls until the replica is fenced',
     strike(world, random) {
       const agentId = random.pick(world.containers.share.holders);
       const { share } = world.containers;
       const stallMs = random.int(3_000, 15_000);
-      if (!share.loseBrick(agentId, stallMs)) return null;
+      if (!share.loseReplica(agentId, stallMs)) return null;
       const emptyMs = stallMs + random.int(0, 20_000);
       later(world, () => share.bringBack(agentId), emptyMs);
       return {
-        did: `the brick of ${agentId} is lost: storage stalls for ${stallMs} ms, and the brick returns empty after ${emptyMs} ms`,
+        did: `the replica on ${agentId} is lost: storage stalls for ${stallMs} ms, and the replica returns empty after ${emptyMs} ms`,
         forMs: stallMs,
       };
     },

@@ -15,6 +15,8 @@ import { daemonName, keeperPort, replicasOf, spaceFile, type CephHost, type Ceph
 
 /** Less than `storageRoundMs`. */
 const answerTimeoutMs = 400;
+/** The kernel answers for a stalled keeper only until this many connections wait. */
+const backlog = 4_096;
 const admitted: Readonly<Record<Admission, readonly ServiceKind[]>> = {
   all: ['client', 'mds', 'osd', 'mon'],
   replica: ['mds', 'osd', 'mon'],
@@ -44,7 +46,9 @@ async function readClient(host: CephHost, signal: AbortSignal): Promise<Round['c
   try {
     const status = await askProgram<{ addr_str: string; blocklisted: boolean }>(host, 'client', { prefix: 'status' }, signal);
     // A client learns its address when it first reaches a monitor.
-    return /^[1-9]/.test(status?.addr_str ?? '') && status !== null ? { address: status.addr_str, isEvicted: status.blocklisted } : 'unknown';
+    return /^[1-9]/.test(status?.addr_str ?? '') && status !== null
+      ? { address: status.addr_str, isEvicted: status.blocklisted }
+      : 'unknown';
   } catch (error) {
     return isRefused(error) ? null : 'unknown';
   }
@@ -110,7 +114,8 @@ export function runKeeper(host: CephHost, findServingHost: StorageHost['findServ
   keeper.on('decision', ({ sentence }) => log(sentence));
   keeper.start();
   createServer((socket) => {
-    const report: Report = { ...keeperReportOf(keeper.getSnapshot()), space: ownSpace };
+    const own = keeperReportOf(keeper.getSnapshot());
+    const report: Report | null = own && { ...own, space: ownSpace };
     socket.on('error', () => undefined).end(JSON.stringify(report), () => socket.destroy());
-  }).listen(keeperPort, self.address);
+  }).listen(keeperPort, self.address, backlog);
 }

@@ -27,6 +27,7 @@ const mapped: Readonly<Record<string, readonly string[]>> = {
   ],
   'domain/fence': ['unit/actors/fence', 'unit/daemon/fence'],
   'domain/jupyter/kernel-lease': ['model/sim/kernels'],
+  'domain/storage/fencing': ['model/sim/keepers', 'model/statecharts/fencing'],
   'domain/containers/share-marker': ['model/sim/share-marker', 'model/statecharts/marker'],
   'machines/cluster/folders': ['model/sim/share-marker'],
   'actors/marker': ['model/sim/share-marker'],

@@ -5,6 +5,7 @@ import type { ClusterActor } from '../../../src/sim/daemons.ts';
 import { etcdAnswersWithinMs } from '../../../src/sim/etcd-clients.ts';
 import { faultNamed, faults, type Fault } from '../../../src/sim/faults.ts';
 import { inject } from '../../../src/sim/faults/fault.ts';
+import { simulateKeepers } from '../../../src/sim/faults/keepers.ts';
 import type { Place } from '../../../src/sim/network.ts';
 import { followAdvice } from '../../../src/sim/operator.ts';
 import { Random } from '../../../src/sim/random.ts';
@@ -132,7 +133,14 @@ export async function executeSchedule(schedule: Schedule, { compose, inspect, on
   const strikesAfterMs = last.map(({ atMs }) => atMs);
   world.clock.setTimeout(() => last.forEach(execute), Math.max(0, ...strikesAfterMs));
   const left = await tearDown(world);
-  return finish(world.violations[0] ?? left);
+  return finish(world.violations[0] ?? left ?? (await failureOfKeepers(world, seed)));
+}
+
+/** Runs one episode of the storage keepers, whose log joins the cluster's only if it fails. */
+async function failureOfKeepers(world: SimWorld, seed: number): Promise<string | null> {
+  const { violations, log } = await simulateKeepers(seed, 1);
+  if (violations.length > 0) for (const line of log) world.log('keepers', line);
+  return violations[0] ?? null;
 }
 
 /** Describes a daemon's exit that no fault explains; `null` if there is none. A restart must not be what repairs the cluster. */

@@ -15,7 +15,7 @@ function volume(): { clock: VirtualClock; network: Network; share: SimShare } {
   return { clock, network, share };
 }
 
-test('every host reads a write, including one without a brick and one that was partitioned at the time', async () => {
+test('every host reads a write, including one without a replica and one that was partitioned at the time', async () => {
   const { network, share } = volume();
   assert.deepEqual(share.holders, ['a', 'b', 'c']);
   network.cut('c');
@@ -23,12 +23,12 @@ test('every host reads a write, including one without a brick and one that was p
   assert.throws(() => share.readNow('c', 'f'), /Transport endpoint is not connected/);
   network.heal('c');
   for (const client of ['a', 'b', 'c', 'd']) assert.equal(share.readNow(client, 'f'), '1');
-  // The read repaired brick c, so b and c suffice without a.
+  // The read repaired replica c, so b and c suffice without a.
   network.cut('a');
   assert.equal(share.readNow('c', 'f'), '1');
 });
 
-test('a client that reaches no majority of the bricks can neither write nor read', async () => {
+test('a client that reaches no majority of the replicas can neither write nor read', async () => {
   const { network, share } = volume();
   await share.write('a', 'f', '1');
   network.cut('a', 'b');
@@ -38,16 +38,16 @@ test('a client that reaches no majority of the bricks can neither write nor read
   assert.equal(share.isThere('a'), false);
 });
 
-test('a lost brick stalls all clients, which resume in order, and is healed when it returns', async () => {
+test('a lost replica stalls all clients, which resume in order, and is healed when it returns', async () => {
   const { clock, network, share } = volume();
   await share.write('a', 'f', '1');
-  assert.equal(share.loseBrick('b', 3_000), true);
+  assert.equal(share.loseReplica('b', 3_000), true);
   const done: string[] = [];
   const writes = ['2', '3'].map((text) => share.write('a', 'f', text).then(() => done.push(text)));
   await Promise.resolve();
   assert.deepEqual(done, []);
-  // Losing a second brick would break the majority, so it is refused.
-  assert.equal(share.loseBrick('c', 3_000), false);
+  // Losing a second replica would break the majority, so it is refused.
+  assert.equal(share.loseReplica('c', 3_000), false);
   while (clock.step());
   await Promise.all(writes);
   assert.deepEqual([done, clock.now()], [['2', '3'], 3_000]);
