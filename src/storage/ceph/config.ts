@@ -32,8 +32,7 @@ const durability = {
 
 const capacity = {
   mon_osd_full_ratio: fullRatio,
-  // A replacement must be able to copy a full store.
-  mon_osd_backfillfull_ratio: 0.9,
+  mon_osd_backfillfull_ratio: fullRatio,
   mon_osd_nearfull_ratio: 0.7,
   // A store aborts if its host's disk has no room for a block.
   bluestore_block_preallocate_file: true,
@@ -95,6 +94,7 @@ const footprint = {
   log_to_file: false,
   log_to_stderr: false,
   mon_cluster_log_to_file: false,
+  mon_health_to_clog: false,
   ...Object.fromEntries(busySubsystems.map((name) => [`debug_${name}`, '0/0'])),
 };
 
@@ -114,6 +114,9 @@ export function configOf(host: CephHost): string {
     keyring: keyringFile(host),
     run_dir: folders.run,
     crash_dir: '',
+    // The plugins of a Ceph that the host has installed would not match.
+    plugin_dir: folders.programs,
+    osd_class_dir: folders.programs,
     mon_data: join(folders.data, 'mon'),
     osd_data: join(folders.data, 'osd'),
     mds_data: folders.run,

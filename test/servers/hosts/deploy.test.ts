@@ -14,14 +14,13 @@ import { DeployedCluster } from './site/deployed-cluster.ts';
 import type { JupyterClient } from './site/jupyter-client.ts';
 import { floatingAddress, Site } from './site/site.ts';
 import { describeExperience, User } from './site/user.ts';
-import { checkCellSeesSave, checkFullDisk, checkRestartWithoutPeers } from './storage-checks.ts';
+import { checkShareUnderFaults, shareFaults, type ShareFault } from './share-faults.ts';
+import { checkCellUsesShare, checkFullDisk, checkFullStore, checkReplicasAreRefilled } from './storage-checks.ts';
 
 let site: Site;
 let cluster: DeployedCluster;
 let client: JupyterClient;
 let user: User;
-/** It stays on its host when Jupyter moves. */
-let keptKernel: string;
 let bare: readonly string[];
 const cleanup = new AsyncDisposableStack();
 /** In pino's numbering. */
@@ -30,6 +29,7 @@ const warningLevel = 40;
 before(async () => {
   site = cleanup.adopt(await Site.start(), (started) => started.destroy());
   cluster = new DeployedCluster(site);
+  cluster.configure({ 'storage-size': '4G' });
   const calico = process.env['REGENT_TEST_CALICO'];
   const release = calico === undefined ? null : packBuild(calico, site.workstation.software);
   if (release !== null) cluster.configure({ 'calico-package': release });
@@ -129,18 +129,12 @@ deployedTest('containers stay reachable when sysctl files disable forwarding', (
 
 deployedTest('egress: internet reaches no address of any host', () => checkOtherAddressesAreClosed(cluster, client));
 
-deployedTest('a brick restarts while its peers are unresponsive', () => checkRestartWithoutPeers(cluster));
+deployedTest('a cell uses WAL, shared mappings, appends and contended locks on the share', () => checkCellUsesShare(client));
 
 deployedTest('switchover moves Jupyter to the named container, without a failed request', async (t) => {
-  keptKernel = await client.startKernel();
   const experience = await user.worksDuring(() => checkSwitchover(cluster));
   t.diagnostic(describeExperience(experience));
   assert.deepEqual(experience.failures, []);
-});
-
-deployedTest('a cell on another host sees each save, although that host caches names', async () => {
-  await checkCellSeesSave(client, keptKernel);
-  await client.stopKernel(keptKernel);
 });
 
 deployedTest('chaos kill-leader needs a confirmation, and then loses no save', async (t) => {
@@ -152,6 +146,15 @@ deployedTest('a power cut of the host with every leading role loses no save, and
 );
 
 deployedTest('a power cut of all hosts loses no etcd key', () => checkTotalPowerCut(cluster));
+
+deployedTest('all hosts write in one folder during each kind of fault, and no result is wrong', async (t) => {
+  await checkShareUnderFaults(cluster, Object.keys(shareFaults) as ShareFault[], t);
+  await cluster.redundant();
+});
+
+test('a full store fails saves until files are deleted, or it grows', slow, (t) => cluster.withJournals(checkFullStore(cluster, client, t)));
+
+test('an emptied replica and a replaced host get every file', slow, () => cluster.withJournals(checkReplicasAreRefilled(cluster, client)));
 
 test('Jupyter leaves a host with a full disk, and the host can be drained', slow, (t) => cluster.withJournals(checkFullDisk(cluster, t)));
 

@@ -1,76 +1,91 @@
-/** Faults of a server's storage processes and disk. */
+/** The size of a deployment's storage, and faults of a server's disk. */
 import assert from 'node:assert/strict';
 import type { TestContext } from 'node:test';
-import { glusterLayout } from '../../../src/modes/servers/parts/gluster/layout.ts';
-import { hostPaths, unitName } from '../../../src/modes/servers/paths.ts';
+import { spaceOf } from '../../../src/domain/monitoring/host-health.ts';
+import { cephData, shareMount } from '../../../src/modes/servers/parts/host-storage.ts';
+import { hostPaths } from '../../../src/modes/servers/paths.ts';
 import { succeeds } from '../../../src/util/attempt.ts';
 import { until } from '../../support/deadline.ts';
+import { statusOf } from './operator-checks.ts';
 import type { DeployedCluster } from './site/deployed-cluster.ts';
 import type { JupyterClient } from './site/jupyter-client.ts';
 
-/** No storage process needs a peer's glusterd to restart. */
-export async function checkRestartWithoutPeers(cluster: DeployedCluster): Promise<void> {
-  const { name, site } = cluster;
-  const own = site.server(1);
-  const glusterd = unitName(name, 'glusterd');
-  const list = `for pid in $(cat ${hostPaths(name).run}/glusterfs/gluster/*/share/*.pid); do [ ! -e /proc/$pid/exe ] || echo $pid; done`;
-  const brickAndHealer = async (): Promise<readonly string[]> => (await own.host.sh(list)).match(/\d+/g) ?? [];
-  const successorsOf = (old: readonly string[]): Promise<readonly string[]> => {
-    const poll = async (): Promise<readonly string[] | null> => {
-      const pids = (await brickAndHealer()).filter((pid) => !old.includes(pid));
-      return pids.length === 2 ? pids : null;
-    };
-    return until('the brick and the self-heal daemon run', poll, 30_000, 200);
-  };
-
-  {
-    await using frozen = new AsyncDisposableStack();
-    for (const peer of [site.server(2), site.server(3)]) {
-      frozen.defer(() => cluster.systemctl(peer, 'kill --kill-who=main --signal=CONT', 'glusterd'));
-      await cluster.systemctl(peer, 'kill --kill-who=main --signal=STOP', 'glusterd');
-    }
-    const killed = await successorsOf([]);
-    // A brick leaves this behind if it dies while it creates a file.
-    const incomplete = `${glusterLayout(hostPaths(name)).brick}/home/incomplete`;
-    await own.host.sh(`kill -KILL ${killed.join(' ')}; touch ${incomplete}`);
-    // As `tar` unpacks a link. Without the supervisor's help, this folder would never heal.
-    await site.server(2).host.sh(`cd ${glusterLayout(hostPaths(name)).share}/home; ln -s target unpacked; touch -h unpacked`);
-    const restarted = await successorsOf(killed);
-    await until('the incomplete file is removed', () => succeeds(own.host.sh(`test ! -e ${incomplete}`)), 30_000, 200);
-    for (const pid of restarted) assert.equal((await own.host.sh(`ps -o unit= -p ${pid}`)).trim(), glusterd);
-
-    // An upgrade restarts the supervisor, which also rotates the logs.
-    const log = `${glusterLayout(hostPaths(name)).data}/logs/bricks/large.log`;
-    await own.host.sh(`truncate --size=5M ${log}`);
-    await cluster.systemctl(own, 'restart', 'bricks');
-    await until('the log is rotated', () => succeeds(own.host.sh(`test -s ${log}.1 -a ! -s ${log}`)), 30_000, 200);
-    assert.deepEqual(await brickAndHealer(), restarted);
-
-    // This stops both processes and deletes their PID files, as a boot does.
-    await cluster.systemctl(own, 'restart', 'glusterd');
-    await successorsOf(restarted);
-  }
-  await cluster.redundant();
-  assert.equal(await own.host.sh(`readlink ${glusterLayout(hostPaths(name)).brick}/home/unpacked`), 'target\n');
+/** What a cell can do on the share. Two of these need the client's library. */
+export async function checkCellUsesShare(client: JupyterClient): Promise<void> {
+  const kernel = await client.startKernel();
+  const code = `
+import fcntl, mmap, os, shutil, sqlite3, subprocess, time
+os.chdir("/shared/notebooks")
+database = sqlite3.connect("wal.db", isolation_level=None)
+print(*database.execute("pragma journal_mode=wal").fetchone())
+database.execute("create table t as select 42")
+print(*database.execute("select * from t").fetchone())
+with open("mapped", "w+b", buffering=0) as file:
+    file.write(b"abc")
+    with mmap.mmap(file.fileno(), 3) as mapped: mapped[:1] = b"X"
+with open("mapped", "a") as file: file.write("d")
+print(open("mapped").read(), 0 < shutil.disk_usage(".").free < shutil.disk_usage(".").total)
+with open("mapped") as held:
+    fcntl.flock(held, fcntl.LOCK_EX)
+    waiters = [subprocess.Popen(["flock", "mapped", "true"]) for _ in range(20)]
+    time.sleep(1)
+    print(len(os.listdir(".")) > 0)
+print({waiter.wait() for waiter in waiters})`;
+  assert.equal(await client.runInKernel(kernel, code), 'wal\n42\nXbcd True\nTrue\n{0}\n');
+  await client.stopKernel(kernel);
 }
 
-/** The kernel must run on another host than Jupyter. A thread of it keeps the file's name in that host's cache. */
-export async function checkCellSeesSave(client: JupyterClient, kernel: string): Promise<void> {
-  const run = (code: string): Promise<string> => client.runInKernel(kernel, code);
-  await client.save('cached.txt', 'save 0');
-  await run(`
-import os, threading
-path, done = "/shared/notebooks/cached.txt", threading.Event()
-def keep_cached():
-    while not done.wait(0.02): os.access(path, os.R_OK)
-threading.Thread(target=keep_cached).start()`);
-  assert.match(await run('print(open("/proc/self/mountinfo").read())'), / - fuse\.glusterfs (?!.*default_permissions)/, 'names are cached');
-  for (let count = 1; count <= 8; count += 1) {
-    await client.save('cached.txt', `save ${count}`);
-    assert.equal(await run('print(open(path).read())'), `save ${count}\n`);
-  }
-  await client.request('DELETE', '/api/contents/cached.txt');
-  assert.equal(await run('done.set(); print(os.path.exists(path))'), 'False\n');
+/** A full store fails writes, and both a deletion and a larger `storage-size` cure it. The cluster must have the smallest store. */
+export async function checkFullStore(cluster: DeployedCluster, client: JupyterClient, t: Pick<TestContext, 'diagnostic'>): Promise<void> {
+  const { host } = cluster.site.server(1);
+  const ballast = `${shareMount(hostPaths(cluster.name))}/ballast`;
+  const awaitSave = async (cure: string): Promise<void> => {
+    const startMs = performance.now();
+    await until(`a save works after ${cure}`, () => succeeds(client.save('after-full.txt', cure)), 120_000, 500);
+    assert.equal(await host.sh(`cat ${shareMount(hostPaths(cluster.name))}/notebooks/after-full.txt`), cure);
+    t.diagnostic(`a save worked ${Math.round(performance.now() - startMs)} ms after ${cure}`);
+  };
+  const fill = async (name: string): Promise<void> => {
+    const { stderr } = await host.run(['env', 'LC_ALL=C', 'dd', 'if=/dev/zero', `of=${ballast}-${name}`, 'bs=1M', 'count=5000']);
+    assert.match(stderr, /No space left on device/);
+    await assert.rejects(client.save('after-full.txt', 'refused'));
+  };
+  await host.sh(`head -c 200M /dev/zero >${ballast}-small`);
+  await fill('large');
+  assert.match((await statusOf(cluster)).problems.join('\n'), /the shared storage is (almost )?full/);
+  await cluster.systemctl(cluster.site.server(1), 'restart', 'share');
+  await until('a full share is mounted', () => succeeds(host.sh(`rm ${ballast}-small`)), 60_000, 500);
+  await awaitSave('a deletion');
+
+  await fill('again');
+  await cluster.deploy({ 'storage-size': '5G' });
+  await awaitSave('a growth');
+  assert.equal(spaceOf((await statusOf(cluster)).deployment)?.totalBytes, 4 * 1_024 ** 3);
+  await host.sh(`rm ${ballast}-*`);
+  await cluster.redundant();
+}
+
+/** A host with a new disk for its replica, and a new host, each get every file. Then they alone serve them. */
+export async function checkReplicasAreRefilled(cluster: DeployedCluster, client: JupyterClient): Promise<void> {
+  const { site } = cluster;
+  const paths = hostPaths(cluster.name);
+  const checksums = `cd ${shareMount(paths)}/refilled; md5sum *`;
+  await site.server(1).host.sh(`mkdir ${shareMount(paths)}/refilled; cd $_; for n in $(seq 30); do head -c 1M /dev/urandom >$n; done`);
+  const original = await site.server(1).host.sh(checksums);
+
+  for (const unit of ['ceph-mds', 'ceph-osd', 'ceph-mon']) await cluster.systemctl(site.server(2), 'stop', unit);
+  await site.server(2).host.sh(`rm -r ${cephData(paths)}`);
+  assert.match(JSON.stringify((await cluster.deploy()).changes), /created a store/);
+  await cluster.redundant();
+  await site.add(3);
+  await cluster.deploy();
+  await cluster.redundant();
+
+  await site.cut(site.server(1));
+  await until('a save works', () => succeeds(client.save('refilled.txt', 'saved')), 120_000, 500);
+  assert.equal(await site.server(3).host.sh(checksums), original);
+  await site.server(1).host.boot();
+  await cluster.redundant();
 }
 
 /** Another program fills the disk of the leader's host. */

@@ -1,5 +1,6 @@
 /** CephFS, with a replica on each control host and a keeper on every host. The part `share` mounts it. */
-import { rmSync } from 'node:fs';
+import { globSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
 import { regentProgram } from '../../../host/program.ts';
 import { hostFile, keeperPort, monitorPort, type CephHost } from '../../../storage/ceph/host.ts';
 import { createKeys } from '../../../storage/ceph/keys.ts';
@@ -62,5 +63,8 @@ export const storage: Part = {
   configure: (context) => storageOn(context).configure(context.report),
   health: (context) => storageOn(context).problem(),
   canLose: async (context, leaving) => (isControlHost(leaving) ? storageOn(context).problem(leaving.name) : null),
-  remove: async (context) => rmSync(`${context.paths.run}/ceph`, { recursive: true, force: true }),
+  // The folder also has a mount point of the share, so it is never deleted with its content.
+  async remove({ paths }) {
+    for (const file of globSync(join(paths.run, 'ceph/{space,*.held}'))) rmSync(file);
+  },
 };

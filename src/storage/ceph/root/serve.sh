@@ -38,7 +38,7 @@ child=(setpriv --pdeathsig KILL)
 REGENT_SPACE=$run/space "${child[@]}" "$ceph" ceph-fuse -f "$@" -o nosuid,nodev,max_threads=10000,max_idle_threads=10 "$staging" &
 client=$!
 # The client then hands back its session, and the modes and times that only it knows.
-trap 'kill $client; timeout 2 tail --pid=$client --sleep-interval=0.05 -f /dev/null; exit 0' TERM
+trap 'kill $client; timeout 2 tail --pid=$client --sleep-interval=0.05 -f /dev/null || true; exit 0' TERM
 until is_mounted "$staging"; do
   kill -0 $client
   sleep 0.05

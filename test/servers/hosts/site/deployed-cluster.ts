@@ -121,6 +121,12 @@ export class DeployedCluster {
 
   /** Waits until any one server may fail again. */
   async redundant(): Promise<void> {
+    await this.healthy();
+    await this.storageHealed();
+    await this.healthy();
+  }
+
+  async storageHealed(): Promise<void> {
     let summary = '';
     const isHealed = async (): Promise<boolean> => {
       const { stdout, stderr } = await this.attempt('status', '--json');
@@ -131,11 +137,9 @@ export class DeployedCluster {
         report?.services.some(({ name, state }) => name === 'share' && state === 'active') === true;
       return reports.filter((report) => report?.brick?.isOnline && report.brick.pendingHeals === 0 && isMounted(report)).length === 3;
     };
-    await this.healthy();
     await until('the storage is healed', isHealed, 120_000, 1_000).catch((cause: unknown) => {
       throw new Error(`the storage is not healed: ${summary}`, { cause });
     });
-    await this.healthy();
   }
 
   /** Asserts that `verify` checks and passes C1 to C9. Only timeouts are retried: all hosts share this machine's CPUs. */
