@@ -118,8 +118,6 @@ export interface Part {
    * host.
    */
   readonly canLose?: (context: HookContext, leaving: Host) => Promise<Obstacle | null>;
-  /** Returns what would break here if `host` restarted these units, of any part, or `null`. Runs on every host before the restart. */
-  readonly canRestart?: (context: HookContext, host: Host, units: readonly string[]) => Promise<Obstacle | null>;
   /** Removes the part's mounts, links and rules after its units have been stopped. Keeps data. */
   readonly remove?: (context: HookContext) => Promise<void>;
 }

@@ -112,17 +112,6 @@ export class Deployer {
     return this.#firstObstacle((part) => part.canLose?.(this.#context(), leaving));
   }
 
-  /** Returns the running units that applying these parts would restart. */
-  async pendingRestarts(names: readonly string[]): Promise<readonly string[]> {
-    const parts = names.flatMap((name) => this.#activePart(name) ?? []);
-    const differences = await Promise.all(parts.map((part) => differenceOf(part, this.#context())));
-    return differences.flatMap(({ units }) => units.filter(({ action }) => action === 'restart').map(({ name }) => name));
-  }
-
-  canRestart(host: Host, units: readonly string[]): Promise<Obstacle | null> {
-    return this.#firstObstacle((part) => part.canRestart?.(this.#context(), host, units));
-  }
-
   log(name: string): Promise<string> {
     return new Systemd(this.#run).log(Object.keys(readLedger(this.#paths)[name]?.units ?? {}));
   }

@@ -38,12 +38,9 @@ async function startPart(session: Session, part: string): Promise<readonly Host[
 export async function awaitOthers(session: Session, part: string | null, index: number): Promise<void> {
   if (session.environment.isForced) return;
   const others = session.hosts.filter((host) => host.index !== index);
-  const restarting = session.hosts.find((host) => host.index === index) as Host;
-  const units = await session.serverOf(restarting).call('pendingRestarts', partsOf(session, part));
   await session.waitUntil(
     async () =>
       (await session.firstProblem(others, (server) => server.call('probe', partsOf(session, part), true))) ??
-      (await session.firstProblem(session.hosts, (server) => server.call('canRestart', restarting, units))) ??
       (session.guardsWorkload ? session.workload.problem() : null),
     () => 'No further host was restarted. Fix the cause or undo the change, then deploy again. To restart regardless, add --force.',
   );

@@ -167,13 +167,14 @@ test("a broken host times out although the others' backlog keeps changing", asyn
 test('an evicted host that returns joins as an empty one, and its data is set aside', async () => {
   using site = await deployedSite();
   site.server(1).isOn = false;
-  mkdirSync(join(site.server(1).paths.data, 'glusterfs/brick/data'), { recursive: true });
+  const mountPoints = ['ceph', 'glusterfs/brick'].map((folder) => join(site.server(1).paths.data, folder));
+  for (const folder of mountPoints) mkdirSync(join(folder, 'data'), { recursive: true });
   await site.deploy([2, 3, 4]);
   site.server(1).isOn = true;
   await site.deploy([...all, 4]);
   assert.partialDeepStrictEqual(site.requireConverged([...all, 4]).hosts.at(-1), { index: 5, name: 'host1', seat: null });
   assert.match(readdirSync(site.server(1).paths.data, { recursive: true }).join(), /removed-\d+\/replica-1/);
-  assert.match(readdirSync(join(site.server(1).paths.data, 'glusterfs/brick')).join(), /^removed-\d+$/);
+  for (const folder of mountPoints) assert.match(readdirSync(folder).join(), /^removed-\d+$/);
 });
 
 test('a host that has lost only its data folder is replaced', async () => {
@@ -210,15 +211,3 @@ test('a plan is not applied if another deploy has run since it was made', async 
   await assert.rejects(site.deploy(all, { version: '2', approve }), { code: 'REGENT_LOCKED' });
   assert.equal(site.requireConverged([...all, 4]).version, '1');
 });
-
-for (const change of [{ version: '2' }, { values: { store: 'changed' } }])
-  test(`a rolling change of the ${Object.keys(change).join()} stops before the restart that would break an open file`, async () => {
-    using site = await deployedSite();
-    // The file is on the host that restarts next.
-    site.hasFragileFile = (host) => host === 'host2' && logged(site, /restart store/).length > 0;
-    await assert.rejects(site.deploy(all, change), /a file is open/);
-    assert.deepEqual(logged(site, /restart store/), ['1 restart store.service']);
-    site.hasFragileFile = () => false;
-    await site.deploy(all, change);
-    assert.deepEqual(logged(site, /restart store/), ['2 restart store.service', '3 restart store.service']);
-  });

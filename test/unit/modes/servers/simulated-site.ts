@@ -175,9 +175,6 @@ export class SimulatedSite implements Disposable {
     return [...this.#servers.values()].filter((server) => this.#isVoter(server)).length;
   }
 
-  /** Whether a restart of any host's store would break a file that is open on this host. */
-  hasFragileFile: (host: string) => boolean = () => false;
-
   #network(): Part {
     return {
       name: 'network',
@@ -222,8 +219,6 @@ export class SimulatedSite implements Disposable {
       },
       health: async ({ host }) => (this.#isVoter(this.#at(host.address)) ? healing() : 'not a voter'),
       canLose: async () => healing(),
-      canRestart: async ({ host }, _, units) =>
-        units.includes('store.service') && this.hasFragileFile(host.name) ? 'a file is open' : null,
     };
   }
 
