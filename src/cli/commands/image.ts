@@ -1,8 +1,9 @@
 import { statSync } from 'node:fs';
 import { MachineError } from '../../domain/errors.ts';
-import { defaultPackages, nodeImage, type NodeImage } from '../../host/image/image.ts';
+import { cacheDirectory, defaultPackages, nodeImage, type NodeImage } from '../../host/image/image.ts';
 import { provideImage } from '../../host/image/provide.ts';
 import { isCommandInCopy } from '../../host/versions/manifest.ts';
+import { provideCeph } from '../../storage/ceph/programs.ts';
 import { runQuietly } from '../../util/phase.ts';
 import type { Options } from '../../config/options.ts';
 import { printResult, type Output } from '../../util/output.ts';
@@ -13,12 +14,12 @@ import { checkHostFor, clusterPrograms, glusterPrograms } from '../../host/needs
 
 type ImageOptions = Options & { readonly config?: string; readonly renew?: boolean };
 
-/** Builds the node image if it is missing, and prints its tag and path. */
+/** Builds the node image if it is missing, and prints its tag and path. For a cluster file without `storage`, also builds Ceph. */
 export async function image(options: ImageOptions, output: Output): Promise<number> {
   const { config, renew = false } = options;
   checkHostFor('image', 'image');
-  const packages =
-    config === undefined ? defaultPackages : (await import('../../modes/servers/workstation/image.ts')).readImagePackages(config);
+  const builds = config === undefined ? undefined : (await import('../../modes/servers/workstation/image.ts')).readBuilds(config);
+  const packages = builds?.packages ?? defaultPackages;
   // With the programs too, a later `up` needs no network.
   await provideNeeds(
     {
@@ -32,6 +33,7 @@ export async function image(options: ImageOptions, output: Output): Promise<numb
     output,
   );
   const { tag, path, basePath } = config === undefined ? await provideDefaultImage() : await provideImage(undefined, packages, runQuietly);
+  if (builds?.hasCeph === true) await provideCeph(cacheDirectory(), (line) => output.quiet || output.err(`regent: ${line}\n`));
   const made = statSync(basePath).mtime;
   printResult(output, { tag, path, made }, `${tag}, ${describeAge(made)}\n${path}`);
   return 0;

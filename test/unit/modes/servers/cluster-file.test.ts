@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { readClusterFile, requireDeployable, type ClusterFile } from '../../../../src/modes/servers/workstation/cluster-file.ts';
+import { readBuilds } from '../../../../src/modes/servers/workstation/image.ts';
 import { resolveTarget } from '../../../../src/modes/servers/workstation/target.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'regent-cluster-file-'));
@@ -27,6 +28,21 @@ test("the manual's example is valid, and its paths start at the file", () => {
 test('a host may have a user, a port and another address', () => {
   const [entry] = read(minimal.replace('[a', '[me@a.example:2222=192.0.2.1')).entries;
   assert.deepEqual(entry, { ssh: 'me@a.example:2222', user: 'me', hostname: 'a.example', port: 2222, address: '192.0.2.1' });
+});
+
+test("`image --config` builds Ceph, and storage-size applies, only without a site's storage", () => {
+  const withStorage = `${minimal}storage: /srv/site\n`;
+  assert.equal(readBuilds(read(`${minimal}storage-size: 8G\n`).path).hasCeph, true);
+  assert.equal(readBuilds(read(withStorage).path).hasCeph, false);
+  assert.throws(() => read(`${withStorage}storage-size: 8G\n`), /storage-size.*cannot be combined with storage/);
+});
+
+test('the hosts get storage-size in MiB, and a deployed store cannot shrink', async () => {
+  const targetOf = (size: string, record: object | null): ReturnType<typeof resolveTarget> =>
+    resolveTarget({ file: read(`${minimal}storage-size: ${size}\n`), record: record as null, secrets: {}, warn: () => undefined });
+  const { deployment, release } = await targetOf('8G', null);
+  assert.deepEqual([deployment.ceph?.storeMib, deployment.values['storage-size']], [8_192, '8192']);
+  await assert.rejects(targetOf('4G', { state: 'stopped', deployment, release }), /8192 MiB, and cannot shrink/);
 });
 
 test('servers refuse notebook-dir', () => {
@@ -143,7 +159,7 @@ test("the format of a local cluster's state folder neither blocks an upgrade of 
     const record = { ...first, deployment, release, format: 1, serial: 1, settled: null, joining: [], lastIndex: 3, restore: null };
     return resolveTarget({ ...request, record: { ...record, state: 'running' } });
   };
-  assert.deepEqual(Object.keys((await upgradeFrom({ stateFolder: 1 })).release.formats), ['keyFile', 'store', 'backup']);
+  assert.deepEqual(Object.keys((await upgradeFrom({ stateFolder: 1 })).release.formats), ['keyFile', 'store', 'backup', 'ceph']);
   await assert.rejects(upgradeFrom({ store: 1 }), { code: 'REGENT_OTHER_VERSION' });
 });
 
