@@ -103,23 +103,6 @@ test('apply takes options and edited keys, and warns of edits that need a deploy
   assert.throws(() => serversRequest({ config, image: 'other' }, {}, output), { next: /regent deploy/ });
 });
 
-test('apply warns about spread kernels only on GlusterFS', async () => {
-  async function warningsOf(values: Deployment['values'], options: Options): Promise<string> {
-    let warnings = '';
-    const output = createOutput({ json: false, quiet: true, redraw: false }, process.stdout, { write: (line) => (warnings += line) });
-    const read = async (): Promise<Deployment> => ({ ...deploymentOn('one', 'a,b,c'), values: { name, ...values } });
-    const servers = { open: () => assert.fail('no host is contacted'), deployment: read, refresh: read };
-    const api = { status: async () => ({}) } as unknown as ApiClient;
-    await serversCluster({ name, api, servers }).changeRequest(options, output);
-    return warnings;
-  }
-  for (const options of [{ kernels: 'spread' }, { config: file('a,b,c', { kernels: 'spread' }) }]) {
-    assert.match(await warningsOf({}, options), /kernels: spread.*GlusterFS/);
-    assert.equal(await warningsOf({ storage: '/srv' }, options), '');
-  }
-  assert.equal(await warningsOf({}, { kernels: 'leader' }), '');
-});
-
 test('apply and upgrade report an unreachable daemon before a usage error', async () => {
   const output = createOutput({ json: false, quiet: true, redraw: false });
   const read = async (): Promise<Deployment> => deploymentOn('one', 'a,b,c');

@@ -6,8 +6,8 @@ import { installationRoot } from '../../../src/util/installation.ts';
 
 const stored = [
   ...['regent', 'gateway', 'upkeep', 'finish-change', 'host-service', 'renew-certificates'].map((name) => `${name}.ts`),
-  ...['egress-router', 'watch-gateway', 'mesos-master', 'mesos-agent'].map((name) => `${name}.ts`),
-  ...['configure-mesh', 'containers-cgroup', 'enter-gluster', 'keep-bricks', 'keep-firewall'].map((name) => `${name}.sh`),
+  ...['egress-router', 'watch-gateway', 'keep-storage', 'mesos-master', 'mesos-agent'].map((name) => `${name}.ts`),
+  ...['configure-mesh', 'containers-cgroup', 'keep-firewall'].map((name) => `${name}.sh`),
   ...['keep-forwarding', 'mount-share', 'start-gateway'].map((name) => `${name}.sh`),
   ...['calico', 'calico-felix', 'calico-ipam'].map((name) => `embedded-calico/${name}`),
   'keep_data_folders.py',

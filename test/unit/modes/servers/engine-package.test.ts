@@ -48,7 +48,8 @@ async function resolve(lines: string, files: Readonly<Record<string, Buffer>> = 
 const fromFile = (archive: Buffer): Promise<Target> => resolve('calico-package: release.tgz', { 'release.tgz': archive });
 const fromUrl = (url: string, data: Buffer, engine = 'calico', known: Partial<TargetRequest> = {}): Promise<Target> =>
   resolve(`${engine}-package: ${url}\n${engine}-package-checksum: ${sha256(data)}`, {}, known);
-const engineOf = ({ artifacts }: Target): Artifact => artifacts.find(({ path }) => path.startsWith('engines/')) ?? assert.fail('no engine');
+const engineOf = ({ artifacts }: Target): Artifact =>
+  artifacts.find(({ path }) => /^engines\/(mesos|calico)-/.test(path)) ?? assert.fail('no engine');
 
 /** Returns the folder that a host would have. */
 async function upload(target: Target): Promise<string> {

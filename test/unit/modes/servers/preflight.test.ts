@@ -18,8 +18,6 @@ const at = (address: string): Partial<Facts> => ({
 
 const cases: Readonly<Record<string, readonly [Partial<Facts>, RegExp]>> = {
   'another system': [{ os: 'ubuntu', release: '22.04' }, /runs ubuntu 22\.04\s+Use Debian 12 or 13/],
-  'Ubuntu beside Debian 12': [{ os: 'ubuntu', release: '24.04' }, /the GlusterFS of Ubuntu cannot join/],
-  'a newer Debian than the other control hosts': [{ release: '13' }, /the GlusterFS of Debian 13 cannot join .*\s+Use the same Debian/],
   'an old Debian': [{ release: '11' }, /runs debian 11/],
   'another architecture': [{ architecture: 'aarch64' }, /aarch64\s+Use an x86-64/],
   'a duplicate address': [at('192.0.2.1'), /duplicate address 192\.0\.2\.1/],
@@ -30,7 +28,7 @@ const cases: Readonly<Record<string, readonly [Partial<Facts>, RegExp]>> = {
   'an overlapping route': [{ routes: ['10.231.7.0/24'] }, /overlaps 10\.231\.7\.0\/24.*\s+Set pool/],
   'a taken port': [{ listeners: [{ port: 2379, protocol: 'tcp', program: 'etcd' }] }, /TCP port 2379 is in use by etcd\s+Stop/],
   'a slow clock': [{ clockAheadMs: { least: -30_100, most: -30_000 } }, /30 s behind.*\s+Synchronize/],
-  'a full disk': [{ freeMib: { install: 500, data: 10_000 } }, /500 MiB free, but needs 800/],
+  'a full disk': [{ freeMib: { install: 500, data: 10_000, store: 10_000 } }, /500 MiB free, but needs 800/],
 };
 
 for (const [name, [overrides, expected]] of Object.entries(cases))
@@ -42,9 +40,9 @@ for (const [name, [overrides, expected]] of Object.entries(cases))
     assert.match(text, expected);
   });
 
-test('Ubuntu 24.04 is admitted with a warning, also beside Debian 13', async () => {
+test('Ubuntu 24.04 is admitted with a warning, also beside Debian 12 and 13', async () => {
   using site = new SimulatedSite();
-  for (const number of [1, 2]) site.server(number).overrides = { release: '13' };
+  site.server(2).overrides = { release: '13' };
   site.server(3).overrides = { os: 'ubuntu', release: '24.04' };
   const warnings: string[] = [];
   const approve = (steps: readonly string[]): boolean => {
@@ -83,7 +81,7 @@ test("a mistyped name is one problem, which names the hosts' cluster", async () 
 
 test("another cluster's host does not hide the problems of the other hosts", async () => {
   using site = new SimulatedSite();
-  site.server(2).overrides = { freeMib: { install: 500, data: 10_000 } };
+  site.server(2).overrides = { freeMib: { install: 500, data: 10_000, store: 10_000 } };
   site.server(3).overrides = { otherClusters: ['lob'], routes: ['10.231.7.0/24'] };
   assert.match(await refusal(site), /2 problems.*\.3: this host runs the cluster lob.*\.2: the disk/s);
 });

@@ -8,9 +8,9 @@ import { describeError } from '../../../../src/util/output.ts';
 const storage = '/srv/site';
 
 /** Returns the warnings of a deploy to hosts on which the share test cannot start. */
-async function warningsOf(values: object, record: object | null, skipsTest = false, applied?: object): Promise<string> {
+async function warningsOf(values: object, record: object | null, skipsTest = false): Promise<string> {
   const listed = ['a', 'b', 'c'].map((label) => ({ server: { label, spawn: () => spawn('false') } }));
-  const plan = { fleet: { listed, record }, target: { deployment: { values, applied } } } as unknown as Plan;
+  const plan = { fleet: { listed, record }, target: { deployment: { values } } } as unknown as Plan;
   const warnings: string[] = [];
   requireSuitableShare(await examineShare(plan, skipsTest), (message) => warnings.push(message));
   return warnings.join('\n');
@@ -29,9 +29,6 @@ test('a cluster that has data gets only a warning, also after undeploy', async (
     assert.match(await warningsOf({ storage }, { state, settled: {} }), /^\/srv\/site\/share: the test did not finish/);
 });
 
-test('spread kernels get a warning only on GlusterFS', async () => {
-  assert.match(await warningsOf({ kernels: 'spread' }, null, true), /kernels: spread.*deleted files/);
-  assert.match(await warningsOf({}, null, true, { kernels: 'spread' }), /kernels: spread/, 'a restored value of apply');
-  for (const values of [{}, { kernels: 'leader' }]) assert.equal(await warningsOf(values, null), '');
-  assert.equal(await warningsOf({ kernels: 'spread', storage }, null, true), '');
+test("Regent's own storage is not tested", async () => {
+  assert.equal(await warningsOf({}, null), '');
 });

@@ -124,7 +124,7 @@ test('errors of ssh and sudo name the host and the fix', () => {
   }
 });
 
-test('an upload is flushed in small steps, because a brick on the same disk waits for each flush', async (t) => {
+test('an upload is flushed in small steps, because a store on the same disk waits for each flush', async (t) => {
   const [file, sizes] = [join(root, 'large.tar'), join(root, 'sizes')];
   // /dev/shm may be mounted noexec.
   const script = join(mkdtempSync(join(tmpdir(), 'regent-sync-')), 'sync');

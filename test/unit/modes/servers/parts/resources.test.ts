@@ -15,12 +15,13 @@ import { hostPaths } from '../../../../../src/modes/servers/paths.ts';
 import { deploymentOf, hostOf } from '../engine-fixtures.ts';
 
 const paths = hostPaths('lab');
-const everyHost = deploymentOf({ hosts: [hostOf(1), hostOf(2), hostOf(3), hostOf(4, null)] });
+const ceph = { folder: '/opt/regent-lab/engines/ceph-1', storeMib: 4_096 };
+const everyHost = deploymentOf({ ceph, hosts: [hostOf(1), hostOf(2), hostOf(3), hostOf(4, null)] });
 let secrets: Secrets = { 'file/infra-etcd-login': btoa('site:password') };
 for (const part of parts) secrets = { ...(await part.createSecrets?.(everyHost, secrets)), ...secrets };
 
 const resourcesOf = (part: Part, changes: Partial<Deployment> = {}): Resources =>
-  part.resources({ deployment: deploymentOf(changes), host: hostOf(2), paths, secrets });
+  part.resources({ deployment: deploymentOf({ ceph, ...changes }), host: hostOf(2), paths, secrets });
 
 function restartedBy(changes: Partial<Deployment>): readonly string[] {
   const definitions = ({ files = [], units = [] }: Resources): ReadonlyMap<string, string> =>
@@ -36,12 +37,20 @@ function restartedBy(changes: Partial<Deployment>): readonly string[] {
   });
 }
 
-test('no change of hosts, size or version restarts the mesh, the storage or the gateway', () => {
-  assert.deepEqual(restartedBy({ hosts: everyHost.hosts }), []);
+test('no change of hosts, size or version restarts the mesh, Ceph, the share or the gateway', () => {
+  assert.deepEqual(restartedBy({ hosts: everyHost.hosts }), ['storage-keeper']);
   assert.deepEqual(restartedBy({ values: { nodes: '5', mem: '2048', 'ssh-user': 'admin' } }), []);
-  assert.deepEqual(restartedBy({ hosts: [hostOf(1), hostOf(2), hostOf(4, 3)] }), ['daemon']);
-  // The unit `bricks` is only the supervisor. The brick belongs to glusterd's unit, and keeps running.
-  assert.deepEqual(restartedBy({ version: '2' }), ['infra-etcd', 'bricks', 'daemon']);
+  assert.deepEqual(restartedBy({ hosts: [hostOf(1), hostOf(2), hostOf(4, 3)] }), ['storage-keeper', 'daemon']);
+  assert.deepEqual(restartedBy({ version: '2' }), ['infra-etcd', 'storage-keeper', 'daemon']);
+});
+
+test('a larger store restarts the stores, and leaves the share mounted', () => {
+  assert.deepEqual(restartedBy({ ceph: { ...ceph, storeMib: 8_192 }, values: { 'storage-size': '8192' } }), ['ceph-osd', 'storage-keeper']);
+});
+
+test('a new build of Ceph restarts all of its programs', () => {
+  const restarted = restartedBy({ ceph: { ...ceph, folder: '/opt/regent-lab/engines/ceph-2' } });
+  assert.deepEqual(restarted, ['ceph-mon', 'ceph-osd', 'ceph-mds', 'storage-keeper', 'share']);
 });
 
 test('an OOM kill of restic does not stop the daemon that started it', () => {
