@@ -50,7 +50,7 @@ async function doctorErrors(): Promise<string> {
 
 const hostState = (): Promise<string> =>
   host.sh(`ls /sys/class/net; ip netns list; nft list tables; firewall-cmd --list-all-zones; findmnt --raw --output TARGET
-    find /var/lib/regent /var/log/regent /run/regent /etc/firewalld 2>/dev/null | sort || true; pgrep -l 'runsv|svlogd|gluster|dockerd' || true`);
+    find /var/lib/regent /var/log/regent /run/regent /etc/firewalld 2>/dev/null | sort || true; pgrep -l 'runsv|svlogd|^loader$|dockerd' || true`);
 
 test('the host has a noexec /run, translated messages and a strict umask', async () => {
   assert.match(await host.sh('findmnt --noheadings --output OPTIONS /run; umask; cat /nothing 2>&1 || true'), /noexec[^]*0027\n.*Datei/);

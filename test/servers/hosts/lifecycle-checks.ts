@@ -15,7 +15,7 @@ import { arrangeWorstHost } from './site/worst-host.ts';
 const configuration = `ip -4 -brief address | sed 's/@[^ ]* */ /'; ip -4 route; nft --stateless list ruleset | grep -iE 'regent|cali' || true
   ss -Hltun | awk '{ print $1, $5 }' | sort; findmnt --raw --output TARGET | grep regent || true
   systemctl list-unit-files --no-legend --state=enabled | awk '{ print $1 }'; find /etc /opt /usr/local -name '*regent*'
-  ps -eo comm= | grep -E 'etcd|gluster|docker|containerd|java|node|MainThread|mesos|calico|python|^regent-|wireguard|keepalived' || true`;
+  ps -eo comm= | grep -E 'etcd|^loader$|docker|containerd|java|node|MainThread|mesos|calico|python|^regent-|wireguard|keepalived' || true`;
 
 export const readConfiguration = (site: Site): Promise<readonly string[]> => site.onAll(configuration);
 
@@ -62,6 +62,8 @@ export async function checkUndeploy(cluster: DeployedCluster, client: JupyterCli
   await cluster.run('undeploy', '--yes');
   assert.deepEqual(await readConfiguration(cluster.site), bare);
   assert.deepEqual(await cluster.site.onAll(`ls ${hostPaths(cluster.name).data}/mounts | grep etcd-members || true`), ['', '', '']);
-  const copies = await cluster.site.onAll(`find ${hostPaths(cluster.name).data} -name undeployed.txt -exec cat {} +`);
-  assert.deepEqual(copies, Array(3).fill('kept by undeploy'));
+  const block = `${hostPaths(cluster.name).data}/ceph/osd/block`;
+  // A store is one file, in which a small file's content is contiguous.
+  const stores = await cluster.site.onAll(`grep -lF 'kept by undeploy' ${block}`);
+  assert.deepEqual(stores, Array(3).fill(`${block}\n`));
 }

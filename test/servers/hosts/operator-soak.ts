@@ -65,7 +65,7 @@ export const operatorSoak: Readonly<Record<string, (cluster: DeployedCluster) =>
     await cluster.verify();
   },
 
-  async 'verify, status and the metrics report an offline brick and a stray container'(cluster) {
+  async 'verify, status and the metrics report an offline replica and a stray container'(cluster) {
     const { name, site } = cluster;
     const { deployment, applied } = await statusOf(cluster);
     const { host } = site.server(3);
@@ -75,15 +75,18 @@ export const operatorSoak: Readonly<Record<string, (cluster: DeployedCluster) =>
       await using _stray = undo(() => host.sh(`${docker} rm -f ${id}`));
       await assertFails(cluster, ['verify'], 1, new RegExp(`✗ C1[^✓]*${id.slice(0, 12)} runs for no task`));
     }
-    await host.sh(`systemctl stop ${unitName(name, 'glusterd')}`);
-    await using _brick = undo(() => host.sh(`systemctl start ${unitName(name, 'glusterd')}`));
-    await assertFails(cluster, ['verify'], 1, /✗ C6.*\n.*brick on host3 is offline/);
-    assert.match(await cluster.run('status'), /redundancy is lost[^]*storage heal pending[^]*replica on host3 is offline/);
+    await host.sh(`systemctl stop ${unitName(name, 'ceph-osd')}`);
+    await using _store = undo(() => host.sh(`systemctl start ${unitName(name, 'ceph-osd')}`));
+    await assertFails(cluster, ['verify'], 1, /✗ C6.*\n.*replica on host3 is offline/);
+    assert.match(
+      await cluster.run('status'),
+      /redundancy is lost[^]*2 of 3 replicas online[^]*storage heal pending[^]*replica on host3 is offline/,
+    );
     const metrics = await (
       await activeServer(cluster)
     ).host.sh(`curl -fsS --unix-socket /run/regent-api/${name}.sock localhost/v1/metrics`);
     assert.match(metrics, /^regent_redundant\{.*\} 0$/m);
-    assert.match(metrics, /^regent_host_service_up\{host="host3",service="glusterd".*\} 0$/m);
+    assert.match(metrics, /^regent_host_service_up\{host="host3",service="ceph-osd".*\} 0$/m);
     for (const metric of serverRules.flatMap(({ expr }) => expr.match(/regent_\w+/g) ?? []))
       assert.ok(metrics.includes(`\n${metric}{`), metric);
   },

@@ -30,9 +30,9 @@ describe('three servers on a folder that they share', () => {
     return job.runs.map(({ status }) => status);
   }
 
-  test('a save is a file in that folder, and no GlusterFS runs', async () => {
+  test('a save is a file in that folder, and no Ceph runs', async () => {
     await client.save('saved.txt', 'saved');
-    const script = `cat ${sharedFolder}/notebooks/saved.txt; ! pgrep -l gluster`;
+    const script = `cat ${sharedFolder}/notebooks/saved.txt; ! pgrep -lx loader`;
     assert.deepEqual(await cluster.site.onAll(script), Array(3).fill('saved'));
   });
 

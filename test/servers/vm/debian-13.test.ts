@@ -97,7 +97,7 @@ threading.Thread(target=tick, daemon=True).start()`;
   async 'down --purge leaves nothing'(guest) {
     await regent(guest, 'down --purge --yes');
     const leftovers = `find /run /var/lib /var/log /sys/fs/cgroup /etc/systemd/system -maxdepth 1 -name 'regent*'
-      ip netns list; nft list tables; ls /sys/class/net; pgrep -l 'runsv|svlogd|gluster|docker|containerd|etcd|node' || true`;
+      ip netns list; nft list tables; ls /sys/class/net; pgrep -l 'runsv|svlogd|^loader$|docker|containerd|etcd|node' || true`;
     assert.equal(await guest.sh(leftovers), 'eth0\nlo\n');
   },
 });

@@ -5,7 +5,7 @@ set -euo pipefail
 folder=$1 suite=$2 root=$1/root
 
 packages='apparmor curl dbus e2fsprogs ifupdown libpam-systemd linux-image-amd64 openssh-server systemd-container systemd-sysv udev
-  conntrack containerd docker.io glusterfs-cli glusterfs-client glusterfs-server iproute2 ipset iptables kmod mmdebstrap
+  conntrack containerd docker.io iproute2 ipset iptables kmod mmdebstrap
   mount nftables openssh-client procps python3 runc runit util-linux'
 [ "$suite" = bookworm ] || packages+=' docker-cli docker-compose'
 
@@ -13,7 +13,7 @@ packages='apparmor curl dbus e2fsprogs ifupdown libpam-systemd linux-image-amd64
 # shellcheck disable=SC2016 # mmdebstrap's shell expands the hook.
 unshare --mount --pid --fork --kill-child --mount-proc \
   mmdebstrap --mode=root --variant=important --include="$packages" --aptopt='Acquire::Retries "3"' --dpkgopt=force-unsafe-io \
-  --customize-hook='chroot "$1" systemctl disable containerd.service docker.service docker.socket glusterd.service' \
+  --customize-hook='chroot "$1" systemctl disable containerd.service docker.service docker.socket' \
   "$suite" "$root"
 
 ssh-keygen -q -t ed25519 -N '' -C guest -f "$folder/key"

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { appendFileSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { shareMount } from '../../../../src/modes/servers/parts/host-storage.ts';
 import { hostPaths, unitName } from '../../../../src/modes/servers/paths.ts';
 import { cacheDirectory } from '../../../../src/host/image/image.ts';
 import { command } from '../../../../src/util/process.ts';
@@ -41,40 +42,25 @@ export const operatorCommands: Scenario = {
   },
 };
 
-async function meshAddressOf(cluster: DeployedCluster, { host }: Server): Promise<string> {
-  return (await host.sh(`awk '/bind-address/ { print $3 }' ${hostPaths(cluster.name).config}/glusterd.vol`)).trim();
-}
-
 export const replaceHost: Scenario = {
   async run({ site, cluster, client, user, log }) {
     await client.save('before-replacement.txt', 'healed');
-    // One storage client has gone through all of its volfile servers. The other knows only host2, as a worker's can after outages.
-    const [wandering, stranded] = [site.server(3), site.server(1)];
-    for (const number of [3, 1, 2]) {
-      await cluster.systemctl(site.server(number), 'restart', 'glusterd');
-      await cluster.redundant();
-    }
-    const servers = join(hostPaths(cluster.name).config, 'share.env');
-    await stranded.host.sh(`mv ${servers} /run/servers; echo SERVERS=${await meshAddressOf(cluster, site.server(2))} >${servers}`);
-    await cluster.systemctl(stranded, 'restart', 'share');
-    await stranded.host.sh(`mv /run/servers ${servers}`);
-    await cluster.redundant();
-    const file = join(hostPaths(cluster.name).storage, 'share/training.log');
-    await stranded.host.sh(`systemd-run --unit=writer sh -c 'while sleep 0.2; do date >>${file}; done'`);
+    const file = join(shareMount(hostPaths(cluster.name)), 'training.log');
+    await site.server(1).host.sh(`systemd-run --unit=writer sh -c 'while sleep 0.2; do date >>${file}; done'`);
     const invocation = (): Promise<string> =>
-      wandering.host.sh(`systemctl show --value --property=InvocationID ${unitName(cluster.name, 'share')}`);
+      site.server(3).host.sh(`systemctl show --value --property=InvocationID ${unitName(cluster.name, 'share')}`);
     const before = await invocation();
     const { host } = await site.add(2);
     await cluster.deploy();
-    await stranded.host.sh('systemctl stop writer');
+    await site.server(1).host.sh('systemctl stop writer');
     assert.equal(await invocation(), before, 'the share of host3 was remounted');
     log(`host2 was replaced, and runs Debian ${(await host.sh('cat /etc/debian_version')).trim()}`);
-    assert.equal(await host.sh(`find ${hostPaths(cluster.name).data} -xdev -name before-replacement.txt -exec cat {} +`), 'healed');
     await cluster.redundant();
     // Every quorum now needs the new host.
     await site.cut(site.server(1));
     await user.saved();
     await cluster.healthy();
+    assert.equal(await client.read('before-replacement.txt'), 'healed');
     await site.server(1).host.boot();
   },
 };
@@ -101,7 +87,7 @@ export const interruptedSwap: Scenario = {
     const old = site.servers[2] ?? assert.fail('the site has no third server');
     const successor = await site.add(old.number + 2);
     cluster.configure({ hosts: addresses(site.servers.filter((server) => server !== old)) });
-    for (const unit of ['infra-etcd', 'glusterd']) {
+    for (const unit of ['infra-etcd', 'ceph-mon', 'ceph-osd']) {
       await interruptDeploy(cluster, successor, unit);
       log(`deploy was killed at ${unit}`);
       site.workstation.wipe();

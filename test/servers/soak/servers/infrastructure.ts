@@ -11,24 +11,23 @@ import { etcdMemberSubject, hostSubject, tlsFiles } from '../../../../src/modes/
 import { etcdDataFolder } from '../../../../src/modes/servers/parts/etcd-members.ts';
 import { gatewayFolder } from '../../../../src/modes/servers/parts/gateway-account.ts';
 import { gatewayPem } from '../../../../src/modes/servers/parts/gateway-certificate.ts';
-import { glusterLayout } from '../../../../src/modes/servers/parts/gluster/layout.ts';
+import { cephData, shareMount } from '../../../../src/modes/servers/parts/host-storage.ts';
 import { hostPaths } from '../../../../src/modes/servers/paths.ts';
 import { floatingAddress, type Server, type Site } from '../../hosts/site/site.ts';
 import { thisCheckout } from '../../hosts/test-host.ts';
 import { until } from '../../../support/deadline.ts';
-import type { Scenario } from './scenario.ts';
+import { storageUnits, type Scenario } from './scenario.ts';
 
 const dayMs = 86_400_000;
 
-/** The other bricks have no pending heal for the returning brick, so it must still have every write that it acknowledged. */
+/** The other replicas have nothing to copy to the returning one, so it must still have every write that it acknowledged. */
 export const unsyncedWrites: Scenario = {
   async run({ site, cluster }) {
-    const folder = join(glusterLayout(hostPaths(cluster.name)).share, 'unsynced');
+    const folder = join(shareMount(hostPaths(cluster.name)), 'unsynced');
     const [writer, victim] = [site.server(1), site.server(2)];
     await writer.host.sh(`mkdir -p ${folder}; cd ${folder}; echo old | tee overwritten renamed deleted`);
     await victim.host.sh('sync --file-system /var/lib');
-    // GlusterFS keeps a write marked as pending for a second.
-    await writer.host.sh(`cd ${folder}; echo new | tee overwritten staged; mv staged renamed; rm deleted; sleep 2`);
+    await writer.host.sh(`cd ${folder}; echo new | tee overwritten staged; mv staged renamed; rm deleted`);
     await site.cut(victim);
     await victim.host.boot();
     await cluster.redundant();
@@ -39,13 +38,16 @@ export const unsyncedWrites: Scenario = {
 export const lostData: Scenario = {
   async run({ site, cluster, client }) {
     const paths = hostPaths(cluster.name);
-    const { brick } = glusterLayout(paths);
     const server = site.server(3);
     await client.save('refilled.txt', 'kept');
-    for (const unit of ['bricks', 'glusterd', 'infra-etcd']) await cluster.systemctl(server, 'stop', unit);
-    await server.host.sh(`rm -r ${brick} ${etcdDataFolder(paths)}/member`);
-    assert.match(JSON.stringify((await cluster.deploy()).changes), /added an etcd member.*refilling the empty brick/);
-    assert.equal(await server.host.sh(`cat ${brick}/notebooks/refilled.txt`), 'kept');
+    for (const unit of [...storageUnits.toReversed(), 'infra-etcd']) await cluster.systemctl(server, 'stop', unit);
+    await server.host.sh(`rm -r ${cephData(paths)}/* ${etcdDataFolder(paths)}/member`);
+    assert.match(JSON.stringify((await cluster.deploy()).changes), /added an etcd member.*created a store/);
+    await cluster.redundant();
+    // Reads now need the new store.
+    await cluster.systemctl(site.server(1), 'stop', 'ceph-osd');
+    assert.equal(await server.host.sh(`cat ${shareMount(paths)}/notebooks/refilled.txt`), 'kept');
+    await cluster.systemctl(site.server(1), 'start', 'ceph-osd');
   },
 };
 

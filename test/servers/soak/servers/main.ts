@@ -6,7 +6,6 @@ import { join } from 'node:path';
 import { inspect } from 'node:util';
 import { Argument, InvalidArgumentError, Option, program } from 'commander';
 import { baseArchive } from '../../hosts/base.ts';
-import { deployRelease } from '../../hosts/deployed-upgrade.ts';
 import { DeployedCluster } from '../../hosts/site/deployed-cluster.ts';
 import { prepareCheckout } from '../../hosts/site/prepare-checkout.ts';
 import { Site } from '../../hosts/site/site.ts';
@@ -15,7 +14,6 @@ import { interruptDeploy } from './changes.ts';
 import { checkRestore } from './restore.ts';
 import type { Stage } from './scenario.ts';
 import { play, revertFaults, scenarios } from './scenarios.ts';
-import { checkReleaseIsStale, replaceRelease, staleRelease } from './storage.ts';
 
 function wholeNumber(text: string): number {
   if (!/^\d{1,9}$/.test(text)) throw new InvalidArgumentError('Expected a whole number.');
@@ -30,15 +28,13 @@ program
   .addOption(new Option('--seeds <count>', 'for storage and partition').choices(['1', '2', '3']).default('3'))
   .option('--faults <number>', 'for mixed', wholeNumber, 25)
   .option('--upgrades <number>', 'for upgrade', wholeNumber, 1)
-  .option('--control', `first deploy ${staleRelease.version}, check that it has stale reads, and replace it`)
   .parse();
-const { debian, seed, seeds, faults, upgrades, control } = program.opts<{
+const { debian, seed, seeds, faults, upgrades } = program.opts<{
   debian: string;
   seed: number;
   seeds: string;
   faults: number;
   upgrades: number;
-  control?: true;
 }>();
 const isSelected = (name: string): boolean => program.args.length === 0 || program.args.includes(name);
 
@@ -48,6 +44,7 @@ await prepareCheckout();
 if (isSelected('add-remove')) await baseArchive(13);
 const site = await Site.start(3, { debian: debian === '13' ? 13 : 12 });
 const cluster = new DeployedCluster(site);
+cluster.configure({ 'storage-size': '4G' });
 const failed: string[] = [];
 
 async function reportFailure(name: string, error: unknown): Promise<void> {
@@ -61,9 +58,9 @@ async function reportFailure(name: string, error: unknown): Promise<void> {
 
 try {
   log(`deploying to Debian ${debian}, seed ${seed}`);
-  if (isSelected('interrupted') && !control)
-    for (const unit of ['mesh', 'glusterd', 'daemon']) await interruptDeploy(cluster, site.server(2), unit);
-  await (control ? deployRelease(cluster, staleRelease) : cluster.deploy());
+  if (isSelected('interrupted'))
+    for (const unit of ['mesh', 'ceph-mon', 'ceph-osd', 'daemon']) await interruptDeploy(cluster, site.server(2), unit);
+  await cluster.deploy();
   await using client = await cluster.client();
   const counts = { seedCount: Number(seeds), faultCount: faults, upgradeCount: upgrades };
   const shared = { site, cluster, client, user: new User(site, client), seed, ...counts };
@@ -76,10 +73,6 @@ try {
       await revertFaults(cluster);
     }
   };
-  if (control) {
-    await attempt('control', checkReleaseIsStale);
-    await attempt('replace the control', replaceRelease);
-  }
   for (const [name, scenario] of scenarios) if (isSelected(name)) await attempt(name, (stage) => play(scenario, stage));
   // Last, because the client does not trust the restored cluster's certificate.
   if (isSelected('restore')) {

@@ -3,7 +3,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { Random } from '../../../../src/sim/random.ts';
 import { containerProcesses, killAll } from '../../hosts/site/container-processes.ts';
 import type { Server } from '../../hosts/site/site.ts';
-import type { Scenario, Stage } from './scenario.ts';
+import { storageUnits, type Scenario, type Stage } from './scenario.ts';
 
 interface Fault {
   readonly name: string;
@@ -17,7 +17,7 @@ const signal =
     cluster.systemctl(server, `kill --signal=${name}`, unit);
 
 const processFaults: readonly Fault[] = [
-  ...['daemon', 'gateway', 'infra-etcd', 'zookeeper', 'mesos-master', 'mesos-agent', 'felix', 'glusterd', 'keepalived', 'mesh'].map(
+  ...['daemon', 'gateway', 'infra-etcd', 'zookeeper', 'mesos-master', 'mesos-agent', 'felix', ...storageUnits, 'keepalived', 'mesh'].map(
     (unit) => ({
       name: `kill ${unit}`,
       inject: signal('KILL', unit),
@@ -57,8 +57,7 @@ export const storageFaults: Scenario = {
   async run(stage) {
     const { site, cluster, user, log } = stage;
     const faults: readonly Fault[] = [
-      { name: 'kill the brick', inject: signal('KILL', 'glusterd') },
-      { name: 'kill the storage client', inject: signal('KILL', 'share') },
+      ...[...storageUnits, 'share'].map((unit) => ({ name: `kill ${unit}`, inject: signal('KILL', unit) })),
       ...hostFaults.filter(({ name }) => name.startsWith('partition') || name === 'power cut'),
     ];
     for (let { seed } = stage; seed < stage.seed + stage.seedCount; seed += 1) {

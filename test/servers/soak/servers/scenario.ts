@@ -3,6 +3,9 @@ import type { JupyterClient } from '../../hosts/site/jupyter-client.ts';
 import type { Site } from '../../hosts/site/site.ts';
 import type { Experience, User } from '../../hosts/site/user.ts';
 
+/** The services of a replica, in the order in which they start. */
+export const storageUnits: readonly string[] = ['ceph-mon', 'ceph-osd', 'ceph-mds', 'storage-keeper'];
+
 export interface Stage {
   readonly site: Site;
   readonly cluster: DeployedCluster;

@@ -7,8 +7,8 @@ import { certificateRenewal, gatewayFaults, loadBalancer, lostData, unsyncedWrit
 import { lastCopy } from './last-copy.ts';
 import { mixedFaults, storageFaults } from './mixed-faults.ts';
 import { allHosts, delayed, eachHost, jobs, partition } from './outages.ts';
-import type { Scenario, Stage } from './scenario.ts';
-import { killedLeaders, lockedDeploy, staleReads } from './storage.ts';
+import { storageUnits, type Scenario, type Stage } from './scenario.ts';
+import { killedLeaders } from './storage.ts';
 
 export const scenarios: ReadonlyMap<string, Scenario> = new Map([
   ['each-host', eachHost],
@@ -30,8 +30,6 @@ export const scenarios: ReadonlyMap<string, Scenario> = new Map([
   ['egress', egress],
   ['packages', debianPackages],
   ['storage', storageFaults],
-  ['stale-reads', staleReads],
-  ['locked-deploy', lockedDeploy],
   ['killed-leaders', killedLeaders],
   ['jobs', jobs],
   ['mixed', mixedFaults],
@@ -52,11 +50,14 @@ export async function play(scenario: Scenario, stage: Stage): Promise<void> {
   await cluster.verify();
 }
 
-/** Reverts the network, power and brick faults that a failed scenario has left. Rejects if the cluster does not recover. */
+/** Reverts the network, power and storage faults that a failed scenario has left. Rejects if the cluster does not recover. */
 export async function revertFaults(cluster: DeployedCluster): Promise<void> {
   const { network, servers } = cluster.site;
   await network.heal();
   await network.setDelay(0);
-  await Promise.all(servers.map((server) => (server.host.isRunning ? cluster.systemctl(server, 'start', 'bricks') : server.host.boot())));
+  for (const server of servers) {
+    if (!server.host.isRunning) await server.host.boot();
+    for (const unit of storageUnits) await cluster.systemctl(server, 'start', unit);
+  }
   await cluster.redundant();
 }

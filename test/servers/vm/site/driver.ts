@@ -12,6 +12,7 @@ import { Site } from '../../hosts/site/site.ts';
 import type { SiteStages, StageRequest } from './stages.ts';
 
 const cluster = new DeployedCluster(await Site.start(3, { debian: 13 }), 'lab');
+cluster.configure({ 'storage-size': '4G' });
 let count = 0;
 
 /** Each request brings the source, so that a resumed run has the corrections that were made since the guest was saved. */
