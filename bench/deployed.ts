@@ -1,4 +1,5 @@
 /** A deployment on three test hosts, for benchmarks. */
+import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { DeployedCluster } from '../test/servers/hosts/site/deployed-cluster.ts';
 import type { JupyterClient } from '../test/servers/hosts/site/jupyter-client.ts';
@@ -19,6 +20,8 @@ export async function withDeployment<T>(work: (deployed: Deployed) => Promise<T>
   try {
     const cluster = new DeployedCluster(site);
     cluster.launcher = join(checkout, 'regent');
+    // Release 0.8.0 does not have this setting.
+    if (existsSync(join(checkout, 'src/storage/ceph'))) cluster.configure({ 'storage-size': '4G' });
     const startMs = performance.now();
     await cluster.deploy();
     const deployMs = performance.now() - startMs;

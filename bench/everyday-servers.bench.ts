@@ -1,12 +1,13 @@
-/** Everyday jobs on three test hosts: their times, and their requests to the bricks. */
+/** Everyday jobs on three test hosts, and the idle cost of their storage, against the baseline of `release`. */
 import assert from 'node:assert/strict';
 import { setTimeout as delay } from 'node:timers/promises';
-import { staleLimitMs } from '../src/storage/gluster.ts';
-import { withDeployment, type Deployed } from './deployed.ts';
+import type { Sample, Workload } from './compare.ts';
+import type { Deployed } from './deployed.ts';
 import { loadJobs, notebook, sizes, slowdown, timeListing, timeRequest } from './everyday/jobs.ts';
-import { meterOf } from './everyday/server-meter.ts';
+import { measureStorage } from './everyday/storage-meter.ts';
 import { median } from './median.ts';
-import { spread } from './own-cluster.ts';
+import { prepareBaseline } from './release/baseline.ts';
+import { compareServers } from './release/servers.ts';
 import { roundsOr } from './rounds.ts';
 import type { Row } from './run.ts';
 
@@ -14,76 +15,69 @@ const rounds = roundsOr(3);
 const listedFiles = 1_000;
 const writtenMb = 20;
 const savesPerRound = 5;
-const jobs = {
-  status: `\`git status\`, ${sizes.tracked} files`,
-  commitOne: 'Commit one of them',
-  commit: '`git add` and `commit` of all',
-  unpack: 'Unpack them',
-  save: 'Save a notebook',
-  open: 'Open it',
-  list: `List ${listedFiles} files in Jupyter`,
-  pieces: `Write ${writtenMb} MB in pieces of 8 kB`,
-};
-type Job = keyof typeof jobs;
+/** Release 0.8.0 caches names for a second. */
+const pauseMs = 1_000;
+const idleMs = 10_000;
 
-interface Sample {
-  readonly job: Job;
-  readonly ms: number;
-  readonly requests: number;
-  /** wireguard-go's share of the machine's CPU time. */
-  readonly wireguardPercent: number;
-}
+/** No job profits from what the previous one has cached. */
+const afterPause = <T>(job: () => Promise<T>): Promise<T> => delay(pauseMs).then(job);
+
+const jobs: Workload<Deployed> = {
+  subjects: {
+    status: { what: `\`git status\`, ${sizes.tracked} files` },
+    commitOne: { what: 'Commit one of them' },
+    commit: { what: '`git add` and `commit` of all' },
+    unpack: { what: 'Unpack them' },
+    save: { what: 'Save a notebook' },
+    open: { what: 'Open it' },
+    list: { what: `List ${listedFiles} files in Jupyter` },
+    pieces: { what: `Write ${writtenMb} MB in pieces of 8 kB` },
+  },
+  rounds,
+  async prepare({ cluster }, cleanup) {
+    const client = cleanup.use(await cluster.client({ slowdown }));
+    const call = await loadJobs(client, cleanup);
+    await call(`create_folder(${listedFiles})`);
+    await timeRequest(client, 'PUT', 'everyday.ipynb', notebook('first'));
+    let round = 0;
+
+    async function saveAndOpen(): Promise<Sample> {
+      const [saves, opens]: [number[], number[]] = [[], []];
+      for (let k = 0; k < savesPerRound; k += 1) {
+        const version = `version ${round}.${k}`;
+        saves.push((await afterPause(() => timeRequest(client, 'PUT', 'everyday.ipynb', notebook(version)))).ms);
+        const { ms, body } = await afterPause(() => timeRequest(client, 'GET', 'everyday.ipynb?type=notebook&content=1&hash=1'));
+        assert.ok(body.includes(version), 'the notebook is stale');
+        opens.push(ms);
+      }
+      return { save: median(saves), open: median(opens) };
+    }
+
+    return async () => {
+      round += 1;
+      const sample = { ...(await saveAndOpen()), list: await afterPause(() => timeListing(client, listedFiles)) };
+      for (const job of [`unpack(${sizes.tracked})`, 'commit_all()', 'status()', 'commit_one()', `write_in_pieces(${writtenMb})`])
+        Object.assign(sample, await afterPause(() => call(job)));
+      await call(`os.rename("repository", "repository-${round}") or {}`);
+      process.stderr.write(`  ${JSON.stringify(sample, (_, value: unknown) => (typeof value === 'number' ? Math.round(value) : value))}\n`);
+      return sample;
+    };
+  },
+};
+
+/** It follows the jobs, so the caches are filled. */
+const idle: Workload<Deployed> = {
+  subjects: {
+    cpu: { what: "The idle storage's CPU time, per host", unit: 'ms/min' },
+    memory: { what: 'Its memory, per host', unit: 'MiB' },
+  },
+  rounds,
+  async prepare({ cluster }) {
+    await delay(idleMs);
+    return () => measureStorage(cluster.site, idleMs);
+  },
+};
 
 export default async function measure(): Promise<readonly Row[]> {
-  const all = await withDeployment(timeWork);
-  return Object.entries(jobs).map(([job, what]): Row => {
-    const samples = all.filter((sample) => sample.job === job);
-    const { text } = spread(samples.map(({ ms }) => ms));
-    const requests = median(samples.map((sample) => sample.requests)).toFixed(0);
-    const wireguard = `${median(samples.map((sample) => sample.wireguardPercent)).toFixed(0)} %`;
-    return { what, measured: `${text}; ${requests} requests; wireguard-go ${wireguard}`, cells: [what, text, requests, wireguard] };
-  });
-}
-
-async function timeWork({ cluster }: Deployed): Promise<Sample[]> {
-  await using cleanup = new AsyncDisposableStack();
-  const client = cleanup.use(await cluster.client({ slowdown }));
-  const call = await loadJobs(client, cleanup);
-  const readCounters = await meterOf(cluster);
-  const samples: Sample[] = [];
-  async function time(job: Job, work: () => Promise<number | undefined>): Promise<void> {
-    // No job profits from what the previous one has cached.
-    await delay(staleLimitMs);
-    const before = readCounters();
-    const ms = (await work()) ?? Number.NaN;
-    const after = readCounters();
-    const wireguardPercent = (100 * (after.wireguardTicks - before.wireguardTicks)) / (after.busyTicks - before.busyTicks);
-    samples.push({ job, ms, requests: after.requests - before.requests, wireguardPercent });
-    process.stderr.write(`  ${job}: ${Math.round(ms)} ms, ${after.requests - before.requests} requests\n`);
-  }
-  const inKernel = (job: Job, expression: string): Promise<void> => time(job, async () => (await call(expression))[job]);
-  const get = (job: Job, path: string, isRight: (body: string) => boolean): Promise<void> =>
-    time(job, async () => {
-      const { ms, body } = await timeRequest(client, 'GET', path);
-      assert.ok(isRight(body), `${path} is stale`);
-      return ms;
-    });
-
-  await call(`create_folder(${listedFiles})`);
-  await timeRequest(client, 'PUT', 'everyday.ipynb', notebook('first'));
-  for (let round = 0; round < rounds; round += 1) {
-    for (let k = 0; k < savesPerRound; k += 1) {
-      const version = `version ${round}.${k}`;
-      await time('save', async () => (await timeRequest(client, 'PUT', 'everyday.ipynb', notebook(version))).ms);
-      await get('open', 'everyday.ipynb?type=notebook&content=1&hash=1', (body) => body.includes(version));
-    }
-    await inKernel('unpack', `unpack(${sizes.tracked})`);
-    await inKernel('commit', 'commit_all()');
-    await inKernel('status', 'status()');
-    await inKernel('commitOne', 'commit_one()');
-    await call(`os.rename("repository", "repository-${round}") or {}`);
-    await time('list', () => timeListing(client, listedFiles));
-    await inKernel('pieces', `write_in_pieces(${writtenMb})`);
-  }
-  return samples;
+  return compareServers(await prepareBaseline(), [jobs, idle], () => undefined);
 }

@@ -32,7 +32,7 @@ export const limits = {
   'notebook-dir.unpack': { unit: '× plain', goal: 1.5, guard: 1.5 },
   'notebook-dir.pieces': { unit: '× plain', goal: 1.5, guard: 1.5 },
   'notebook-dir.sqlite': { unit: '× plain', goal: 1.5, guard: 1.5 },
-  'small-writes.1s': { unit: '× plain', goal: 10, guard: 34 },
+  'small-writes.replicated': { unit: '× plain', goal: 10, guard: 34 },
   'upload.replicated': { unit: '× plain', goal: 3, guard: 3 },
   'upload.folder': { unit: '× plain', goal: 1.5, guard: 1.5 },
   'data.read': { unit: '× the host', goal: 1.1, guard: 1.1 },

@@ -20,7 +20,7 @@ export function launch(program: string, args: readonly string[]): string {
 }
 
 /** The options of `up` for the servers' storage engine. */
-export const replicatedStorage: readonly string[] = ['--storage', 'replicated'];
+export const replicatedStorage: readonly string[] = ['--storage', 'replicated', '--storage-size', '4G'];
 
 export interface OwnCluster {
   readonly name: string;

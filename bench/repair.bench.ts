@@ -1,7 +1,7 @@
 /**
  * The time from SIGKILL of a follower's container until it is replaced: by Regent, which must first notice the loss, and by a script that
  * kills the container itself. They take turns on one machine, and one observer chooses the victim and stops the clock for both.
- * The script's share is on GlusterFS, so Regent's is too.
+ * The script's share is replicated, so Regent's is too.
  */
 import { execFile } from 'node:child_process';
 import { setTimeout as pause } from 'node:timers/promises';

@@ -6,5 +6,5 @@ import { replicatedStorage } from './own-cluster.ts';
 import type { Row } from './run.ts';
 
 export default function measure(): Promise<readonly Row[]> {
-  return withPlainAndCluster(replicatedStorage, (servers) => compare(smallWrites, servers, () => 'small-writes.1s'));
+  return withPlainAndCluster(replicatedStorage, (servers) => compare(smallWrites, servers, () => 'small-writes.replicated'));
 }

@@ -1,7 +1,7 @@
 /**
  * The time until Jupyter responds, for `up` and for a minimal script. On the first start, both load the image into an empty engine and
- * create a GlusterFS volume. On a restart, both keep image and volume. All downloads are cached, and the two take turns on
- * one machine.
+ * create a replicated share: GlusterFS for the script, CephFS for Regent. On a restart, both keep image and share. All downloads are
+ * cached, and the two take turns on one machine.
  */
 import { deferCleanup } from './cleanup.ts';
 import { comparedRow } from './compare.ts';

@@ -1,27 +1,16 @@
 /** The parts of `release` that run on three test hosts. */
 import { rowsOf, sampleAlone, type Sample, type Workload } from '../compare.ts';
 import { withDeployment, type Deployed } from '../deployed.ts';
-import { meterOf } from '../everyday/server-meter.ts';
 import { saves } from '../everyday/workloads.ts';
+import type { LimitName } from '../goals.ts';
 import { roundsOr } from '../rounds.ts';
 import type { Row } from '../run.ts';
 import { cutWorstHost, killLeader } from '../server-faults.ts';
 
-const countedSaves: Workload<Deployed> = {
-  subjects: {
-    save: { what: 'Servers: save a notebook' },
-    open: { what: 'Servers: open a notebook' },
-    requests: { what: 'Servers: requests to the bricks for both', unit: 'requests' },
-  },
+const serverSaves: Workload<Deployed> = {
+  subjects: { save: { what: 'Servers: save a notebook' }, open: { what: 'Servers: open a notebook' } },
   rounds: roundsOr(30),
-  async prepare(side, cleanup) {
-    const measure = await saves.prepare(side, cleanup);
-    const readCounters = await meterOf(side.cluster);
-    return async () => {
-      const before = readCounters().requests;
-      return { ...(await measure()), requests: readCounters().requests - before };
-    };
-  },
+  prepare: saves.prepare,
 };
 
 /** Saves a file and runs a cell. On a new cluster, the first of each also create their folders on the share. */
@@ -53,13 +42,17 @@ const powerCuts: Workload<Deployed> = {
 };
 
 export const serverParts: ReadonlyMap<string, Workload<Deployed>> = new Map([
-  ['servers-save', countedSaves],
+  ['servers-save', serverSaves],
   ['servers-failover', killedLeaders],
   ['servers-power-cut', powerCuts],
 ]);
 
 /** Runs the parts on the baseline's checkout, and then on this one. Two deployments at once would saturate a machine with two cores. */
-export async function compareServers(baseline: string, parts: readonly Workload<Deployed>[]): Promise<readonly Row[]> {
+export async function compareServers(
+  baseline: string,
+  parts: readonly Workload<Deployed>[],
+  limitsOf: () => LimitName | undefined,
+): Promise<readonly Row[]> {
   const sampleParts = async (side: Deployed): Promise<readonly (readonly Sample[])[]> => {
     const samples: (readonly Sample[])[] = [];
     for (const part of parts) samples.push(await sampleAlone(part, side));
@@ -67,5 +60,5 @@ export async function compareServers(baseline: string, parts: readonly Workload<
   };
   const theirs = await withDeployment(sampleParts, baseline);
   const ours = await withDeployment(sampleParts);
-  return parts.flatMap(({ subjects }, k) => rowsOf(subjects, theirs[k] ?? [], ours[k] ?? [], () => 'release.noSlower'));
+  return parts.flatMap(({ subjects }, k) => rowsOf(subjects, theirs[k] ?? [], ours[k] ?? [], limitsOf));
 }
