@@ -22,9 +22,12 @@ export const withStorage = (version: number): string => `${version}+storage`;
 /** The version of a state folder that holds the share as a folder. An earlier release would serve empty or outdated bricks. */
 export const withFolder = (version: number): string => `${version}+folder`;
 
+/** The version of a state folder that holds the share on CephFS. An earlier release would start it on an empty GlusterFS volume. */
+export const withCeph = (version: number): string => `${version}+ceph`;
+
 /** The suffixes that a version of each kind may have. Each stays valid on an earlier version when the format is raised. */
 const suffixed: Partial<Record<keyof typeof known, readonly ((version: number) => string)[]>> = {
-  stateFolder: [withStorage, withFolder],
+  stateFolder: [withStorage, withFolder, withCeph],
   store: [withLogins],
   backup: [withLogins],
 };

@@ -175,8 +175,8 @@ const clientOptions = [
 ];
 
 /**
- * Each use starts new clients with empty caches, and fails unless all of `bricks` stay connected. A file cannot be read if every copy
- * is blamed, and no two agree.
+ * Each use starts new clients with empty caches, and fails unless all of `bricks` stay connected. A file or folder cannot be read if every
+ * copy of it is blamed.
  * @param bricks every intact brick
  * @param replicas how many bricks the volume had
  * @throws {MachineError} if these bricks may lack an acknowledged change
@@ -186,8 +186,8 @@ export function volumeSource(bricks: readonly BrickPlace[], scratch: string, rep
     throw new MachineError(`only ${bricks.length} of ${replicas} GlusterFS bricks are intact, and ${bricksNeeded(replicas)} must be`);
   const volfile = clientVolfile(bricks, scratch);
   const folder = join(scratch, 'volume');
-  // If every copy of a folder is blamed, or none, each may have entries that the others lack, and a client lists only one. So each brick
-  // has a client that prefers it, and an overlay merges their listings.
+  // After a crash, an unblamed copy of a folder may lack entries, and a client lists only one copy. So each brick has a client that
+  // prefers it, and an overlay merges their listings.
   const script = `
     volfile=$1 layers=; shift
     fail() { echo "$1" >&2; exit 1; }

@@ -84,21 +84,17 @@ function cases(): void {
       assert.match(await command('getfacl', ['-n', join(target, 'd/kept'), join(target, 'fresh')]), /^user:56:---[^]*default:user:56:r--/m);
     });
 
-  test('a copy has the files that each of two bricks got while the other was down', async (t) => {
-    const volume = newVolume(t, 2);
-    await changeVolume(volume.bricks, 'mkdir d');
-    await changeVolume(volume.bricks, 'echo 1 >d/a', [0]);
-    await changeVolume(volume.bricks, 'echo 2 >d/b', [1]);
-    assert.deepEqual(filesIn(await copy(volume)), { 'd/a': '1', 'd/b': '2' });
-  });
-
-  test('a copy fails on a file that each of two bricks changed while the other was down', async (t) => {
-    const volume = newVolume(t, 2);
-    await changeVolume(volume.bricks, 'echo 1 >f');
-    await changeVolume(volume.bricks, 'echo 2 >f', [0]);
-    await changeVolume(volume.bricks, 'echo 3 >f', [1]);
-    await assert.rejects(copy(volume), /\/f".*Input\/output error/);
-  });
+  for (const [one, other] of [
+    ['d/f', 'd/f'],
+    ['d/a', 'd/b'],
+  ])
+    test(`a copy fails if one brick missed a write to ${one}, and the other one to ${other}`, async (t) => {
+      const volume = newVolume(t, 2);
+      await changeVolume(volume.bricks, 'mkdir d; echo 1 >d/f');
+      await changeVolume(volume.bricks, `echo 2 >${one}`, [0]);
+      await changeVolume(volume.bricks, `echo 3 >${other}`, [1]);
+      await assert.rejects(copy(volume), /volume\/d(\/f)?"\) failed/);
+    });
 
   test('a brick that has lost files unnoticed hides none', async (t) => {
     const volume = newVolume(t, 3);

@@ -4,7 +4,8 @@ import { logToStderr } from '../../src/host/image/steps.ts';
 import { installNeeds } from '../../src/host/needs/install.ts';
 import { backupPrograms, type Needs, type Programs } from '../../src/host/needs/needs.ts';
 import { missingPrivilege, requirePrivileges } from '../../src/host/needs/privileges.ts';
-import { clusterPrograms, copyPrograms, glusterPrograms } from '../../src/host/needs/cluster-host.ts';
+import { clusterPrograms } from '../../src/host/needs/cluster-host.ts';
+import { readerPrograms } from '../../src/storage/glusterfs.ts';
 import { dataPrograms, zooKeeperPrograms } from '../../src/modes/local/lifecycle/needs.ts';
 
 interface TestNeeds extends Pick<Needs, 'programs' | 'page' | 'python'> {
@@ -66,7 +67,7 @@ export async function installTestNeeds(tags: Iterable<string>): Promise<void> {
   if (hasCluster) requirePrivileges(`test ${clusterSuite}`);
   const needs: Needs = {
     programs: {
-      ...(hasCluster && { ...clusterPrograms, ...glusterPrograms, ...copyPrograms, mmdebstrap: 'mmdebstrap' }),
+      ...(hasCluster && { ...clusterPrograms, ...readerPrograms, mmdebstrap: 'mmdebstrap' }),
       ...Object.fromEntries(selected.flatMap(([, { programs = {} }]) => Object.entries(programs))),
     },
     page: hasCluster || selected.some(([, { page }]) => page),

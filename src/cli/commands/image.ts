@@ -10,7 +10,7 @@ import { printResult, type Output } from '../../util/output.ts';
 import { daysSince } from '../../host/image/age.ts';
 import { provideNeeds } from '../../host/needs/needs.ts';
 import { replicated } from '../../domain/settings/topics/infrastructure.ts';
-import { checkHostFor, clusterPrograms, glusterPrograms } from '../../host/needs/cluster-host.ts';
+import { checkHostFor, clusterPrograms } from '../../host/needs/cluster-host.ts';
 
 type ImageOptions = Options & { readonly config?: string; readonly renew?: boolean };
 
@@ -21,17 +21,9 @@ export async function image(options: ImageOptions, output: Output): Promise<numb
   const builds = config === undefined ? undefined : (await import('../../modes/servers/workstation/image.ts')).readBuilds(config);
   const packages = builds?.packages ?? defaultPackages;
   // With the programs too, a later `up` needs no network.
-  await provideNeeds(
-    {
-      programs: {
-        ...clusterPrograms,
-        ...(process.env['REGENT_STORAGE'] === replicated && glusterPrograms),
-      },
-      image: packages,
-      renew,
-    },
-    output,
-  );
+  const hasCeph = process.env['REGENT_STORAGE'] === replicated;
+  await provideNeeds({ programs: { ...clusterPrograms, ...(hasCeph && { mmdebstrap: 'mmdebstrap' }) }, image: packages, renew }, output);
+  if (hasCeph) await provideCeph(cacheDirectory(), (line) => void (output.quiet || output.err(`regent: ${line}\n`)));
   const { tag, path, basePath } = config === undefined ? await provideDefaultImage() : await provideImage(undefined, packages, runQuietly);
   if (builds?.hasCeph === true) await provideCeph(cacheDirectory(), (line) => output.quiet || output.err(`regent: ${line}\n`));
   const made = statSync(basePath).mtime;

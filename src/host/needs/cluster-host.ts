@@ -35,14 +35,6 @@ export const clusterPrograms: Programs = {
   ps: 'procps',
 };
 
-export const glusterPrograms: Programs = {
-  glusterd: 'glusterfs-server',
-  gluster: 'glusterfs-cli',
-  glusterfs: 'glusterfs-client',
-};
-/** What moves a share to another storage. */
-export const copyPrograms: Programs = { rsync: 'rsync' };
-
 /** @throws {MachineError} if one is not installed */
 export function requirePrograms(programs: Programs): void {
   const missing = missingPrograms(Object.keys(programs));

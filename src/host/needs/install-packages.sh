@@ -8,7 +8,7 @@ export DEBIAN_FRONTEND=noninteractive NEEDRESTART_MODE=l INSTALLED_BY_REGENT=1
 scratch=${REGENT_CACHE:?}/tmp
 options=(-o Acquire::Retries=0 -o Acquire::http::Timeout=20)
 # Debian enables these on installation. A cluster runs its own instances, so they must not start at boot.
-service_units=(containerd.service docker.service docker.socket glusterd.service glustereventsd.service prometheus.service
+service_units=(containerd.service docker.service docker.socket prometheus.service
   nginx.service rsync.service postgresql.service)
 policy=/usr/sbin/policy-rc.d
 

@@ -24,6 +24,6 @@ esac
 # Seccomp or AppArmor may forbid what the capability allows. A missing unshare (127) is installed later.
 unshare --mount -- true 2>/dev/null || [ $? = 127 ] || lacks 'permission to create mount namespaces'
 [ "$1" != image ] || exit 0
-# GlusterFS sets trusted extended attributes. A kernel without user namespaces lacks the file.
+# The cluster's mounts and cgroups need the host's root. A kernel without user namespaces lacks the file.
 ! grep -qsvE '^ *0 +0 +4294967295$' /proc/self/uid_map || lacks 'root outside a user namespace'
 [ -w /proc/sys/net/ipv4/ip_forward ] || lacks 'a writable /proc/sys'

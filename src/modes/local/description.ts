@@ -3,7 +3,7 @@ import { mkdirSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import type { EtcdServers } from '../../adapters/calico/datastore.ts';
 import { RegentError } from '../../domain/errors.ts';
-import { formats, requireKnownFormat, withFolder, withStorage } from '../../domain/formats.ts';
+import { formats, requireKnownFormat, withCeph, withFolder, withStorage } from '../../domain/formats.ts';
 import { isClusterName } from '../../domain/settings.ts';
 import { writeDurably, tryReadJson } from '../../util/files.ts';
 
@@ -87,12 +87,12 @@ export interface LocalCluster {
   /** The user's folder for the share. Use `shareOf`. */
   readonly storage?: StorageFolder;
   /**
-   * The share in the state folder. If this and `storage` are absent, the cluster has the GlusterFS volume that was the default up to
-   * release 0.8.0, and moves to a folder when it can.
+   * The share in the state folder. With `replicated`, or if this and `storage` are absent, the cluster still has GlusterFS, as up to
+   * release 0.8.0. Its next start moves the files to a folder.
    */
-  readonly ownShare?: 'folder' | 'replicated';
-  /** Whether the GlusterFS clients cache names: `share-cache: 1s`. */
-  readonly hasNameCache?: boolean;
+  readonly ownShare?: 'folder' | 'ceph' | 'replicated';
+  /** The setting `storage-size`, in MiB. */
+  readonly storageSize?: number;
   /** Absent with `egress-mode: proxy`. */
   readonly egressMode?: 'routed';
 }
@@ -123,7 +123,7 @@ export function readDescription(name: string): LocalCluster | null {
   return parseDescriptionFile(join(clusterPaths(name).run, 'rig.json'));
 }
 
-/** The description from the cluster's last start. Its addresses are reused, because the GlusterFS volume refers to them. */
+/** The description from the cluster's last start. Its addresses are reused if they are free. */
 export function readFormerDescription(name: string): LocalCluster | null {
   return parseDescriptionFile(join(clusterPaths(name).state, 'rig.json'));
 }
@@ -152,7 +152,8 @@ export function parseDescriptionFile(file: string): LocalCluster | null {
 /** @param folders default: both copies, which makes the cluster count as up */
 export function writeDescription(cluster: LocalCluster, folders: readonly string[] = [cluster.runDir, cluster.stateDir]): void {
   const version = formats.stateFolder;
-  const format = cluster.storage !== undefined ? withStorage(version) : cluster.ownShare === 'folder' ? withFolder(version) : version;
+  const suffixes = { folder: withFolder, ceph: withCeph, replicated: undefined };
+  const format = (cluster.storage === undefined ? cluster.ownShare && suffixes[cluster.ownShare] : withStorage)?.(version) ?? version;
   for (const folder of folders) {
     mkdirSync(folder, { recursive: true });
     writeDurably(join(folder, 'rig.json'), `${JSON.stringify({ ...cluster, format }, null, 1)}\n`, 0o644);

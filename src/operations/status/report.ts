@@ -27,15 +27,29 @@ export interface StatusReport {
   readonly problems: readonly Problem[];
 }
 
-/** The share of a local cluster. `folder` is `null` for GlusterFS. */
+/** The share of a local cluster. `folder` is `null` for replicated storage, whose engine `title` names. */
 interface LocalShare {
   readonly copies: number;
   readonly folder: string | null;
+  readonly title?: string;
+  readonly health?: {
+    readonly online: number;
+    readonly isRecovering: boolean;
+    readonly space: { readonly totalBytes: number; readonly freeBytes: number } | null;
+  };
 }
 
-export function describeShare({ copies, folder }: LocalShare): string {
+export function describeShare({ copies, folder, title, health }: LocalShare): string {
   if (folder !== null) return `${folder} (one copy, not replicated)`;
-  return `replicated (GlusterFS, ${copies === 1 ? 'one copy' : `${copies} copies`} on this machine)`;
+  const kind = `replicated (${title}, ${copies === 1 ? 'one copy' : `${copies} copies`} on this machine)`;
+  if (health === undefined) return kind;
+  const { online, isRecovering, space } = health;
+  const gib = (bytes: number): string => (bytes / 1024 ** 3).toFixed(1);
+  return [
+    `${kind}: ${online} of ${copies} online`,
+    ...(isRecovering && online === copies ? ['recovering'] : []),
+    ...(space === null ? [] : [`${gib(space.freeBytes)} of ${gib(space.totalBytes)} GiB free`]),
+  ].join(', ');
 }
 
 export interface Role {

@@ -38,7 +38,7 @@ export interface ClusterView {
   readonly etcd: EtcdCluster;
   /** Replaces the default of `quickProbe`. */
   readonly quickProbeTimeoutMs?: number;
-  readonly parts?: { states(kind: 'brick'): Promise<readonly PartState[]> };
+  readonly parts?: { states(kind: 'replica'): Promise<readonly PartState[]> };
   tasks(): Promise<readonly OperatorTask[]>;
   endpoints(): Promise<readonly CalicoEndpoint[]>;
   /** Addresses that Calico's IPAM has given to containers. */

@@ -17,7 +17,7 @@ export async function probeJupyter(
     outside.ask(path, {
       ...init,
       headers: { authorization: `token ${cluster.token}`, 'content-type': 'application/json' },
-      // A save takes a few hundred round trips to the bricks.
+      // A save takes a few hundred round trips to the storage replicas.
       signal: AbortSignal.timeout(init.method === 'PUT' ? 30_000 : 10_000),
     });
 

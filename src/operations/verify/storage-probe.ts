@@ -1,4 +1,4 @@
-/** C6: every container reads what any other wrote or overwrote, and every brick is online. */
+/** C6: every container reads what any other wrote or overwrote, and every replica is online. */
 import { randomUUID } from 'node:crypto';
 import { dirname } from 'node:path';
 import { describeOffline } from '../../domain/monitoring/part-state.ts';
@@ -34,7 +34,7 @@ export async function probeStorage(cluster: ClusterView, { containers }: Snapsho
     probeFolder(cluster, ids, '/shared/notebooks', probes),
     probeShareBesideFolder(),
     probeMounts(cluster, ids, probes),
-    probeBricks(cluster, probes),
+    probeReplicas(cluster, probes),
   ]);
 }
 
@@ -84,7 +84,7 @@ async function probeMounts(cluster: ClusterView, ids: readonly string[], probes:
   probes.check(types.size <= 1, `/shared has different file system types: ${[...types].join(', ')}`);
 }
 
-async function probeBricks(cluster: ClusterView, probes: Probes): Promise<void> {
-  const bricks = (await cluster.parts?.states('brick')) ?? [];
-  for (const brick of bricks) probes.check(brick.state === 'online', describeOffline(brick, bricks));
+async function probeReplicas(cluster: ClusterView, probes: Probes): Promise<void> {
+  const replicas = (await cluster.parts?.states('replica')) ?? [];
+  for (const replica of replicas) probes.check(replica.state === 'online', describeOffline(replica, replicas));
 }

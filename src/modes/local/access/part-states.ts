@@ -1,4 +1,4 @@
-/** Probes the current state of the local cluster's masters, agents, ZooKeeper servers and bricks. */
+/** Probes the current state of the local cluster's masters, agents, ZooKeeper servers and storage replicas. */
 import { existsSync, readFileSync } from 'node:fs';
 import { shareOf } from '../share/share.ts';
 import { masterName } from '../control-plane/control-plane.ts';
@@ -9,11 +9,11 @@ import type { PartKind, PartState } from '../../../domain/monitoring/part-state.
 
 const probeTimeoutMs = 1_000;
 
-/** The state of each component of one kind. With an external Mesos, only bricks are listed. */
+/** The state of each component of one kind. With an external Mesos, only replicas are listed. */
 export async function partStates(cluster: LocalCluster, kind: PartKind): Promise<readonly PartState[]> {
   switch (kind) {
-    case 'brick':
-      return shareOf(cluster).brickStates();
+    case 'replica':
+      return shareOf(cluster).replicaStates();
     case 'master':
       return Promise.all(cluster.masters.map(async (url, k) => ({ role: masterName(k), state: await masterState(cluster, url) })));
     case 'agent':

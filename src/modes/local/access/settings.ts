@@ -3,7 +3,6 @@ import type { SettingValues } from '../../../domain/settings/effective.ts';
 import type { ConfiguredSettings } from '../../../domain/settings/origins.ts';
 import type { LocalCluster } from '../description.ts';
 import { savedSpecs, type SavedSettings } from '../settings/saved-settings.ts';
-import { shareCacheOf } from '../settings/settings.ts';
 
 /** @param config the daemon's configuration; `null` if the cluster is down */
 export function localSettings(
@@ -14,7 +13,7 @@ export function localSettings(
   return {
     applies: (spec) => savedSpecs.includes(spec),
     given: settings,
-    defaults: defaults ?? { 'share-cache': shareCacheOf(cluster), 'egress-mode': cluster.egressMode ?? 'proxy' },
+    defaults: defaults ?? { 'egress-mode': cluster.egressMode ?? 'proxy' },
     running: config ?? { ...addresses, pool: cluster.pool, image: cluster.image },
   };
 }

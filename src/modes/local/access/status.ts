@@ -31,16 +31,23 @@ export async function localStatus(name: string): Promise<StatusReport> {
   const status = await awaitStatus(name, services);
   if (status === null) throw await explainNoDaemon(cluster, services);
   const processes = serviceNames(services).map((role) => ({ role, pid: servicePid(services, role) }));
-  const [isDockerUp, masters, zookeeper, imageMade, warnings] = await Promise.all([
+  const share = shareOf(cluster);
+  const [isDockerUp, masters, zookeeper, imageMade, replicas] = await Promise.all([
     enginePings(cluster.dockerHost, pingMs),
     partStates(cluster, 'master'),
     partStates(cluster, 'zookeeper'),
     createDockerEngine(cluster.dockerHost, pingMs)
       .imageMade(cluster.image)
       .catch(() => null),
-    storageProblems(cluster),
+    share.replicaStates(),
   ]);
-  const { copies, folder } = shareOf(cluster);
+  const warnings = await storageProblems(cluster, replicas);
+  const { copies, folder, title } = share;
+  const health = {
+    online: replicas.filter(({ state }) => state === 'online').length,
+    isRecovering: replicas.some(({ isRecovering }) => isRecovering),
+    space: share.space(),
+  };
   return {
     status,
     url: labUrlOfConfig(settings),
@@ -49,7 +56,7 @@ export async function localStatus(name: string): Promise<StatusReport> {
     zookeeper,
     imageMade,
     versions: { version: runningVersion(name), commandVersion: commandVersion(), upgradingTo: readUpgradeRecord(name)?.to },
-    share: { copies, folder },
+    share: { copies, folder, ...(folder === null && { title }), ...(replicas.length > 0 && { health }) },
     data: recordedEntries(clusterPaths(name)),
     problems: [
       ...problemsOf(processes, { path: cluster.stateDir, freeMib: freeMibAt(cluster.stateDir) }, imageMade),

@@ -5,7 +5,7 @@
  * A wrapper script creates a new mount namespace for each program, with the same bind mounts. No namespace therefore has to be kept alive
  * or cleaned up, and a program sees every mount that the host has when it starts.
  */
-import { chmodSync, mkdirSync, statSync } from 'node:fs';
+import { chmodSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { writeExecutable, writeIfDifferent } from '../../../util/files.ts';
 import { command } from '../../../util/process.ts';
@@ -16,17 +16,11 @@ import { createNotebookMountPoint } from '../notebook-dir/mount.ts';
 import { memberDataMountOf, mountMemberData } from './member-data.ts';
 
 export interface AgentFolders {
-  readonly glusterState: string;
-  /** Mounted as /run for glusterd and its daemons. */
-  readonly glusterRun: string;
-  readonly brick: string;
   /** Where the shared storage is mounted. */
   readonly share: string;
-  /** The share is mounted here first, and gets `nosuid,nodev`. `share` is a bind mount of this, so it never lacks those flags. */
+  /** A folder is mounted here first, and gets `nosuid,nodev`. `share` is a bind mount of this, so it never lacks those flags. */
   readonly rawShare: string;
-  /** Script that runs its arguments in the agent's network and with glusterd's private mounts. */
-  readonly enterGluster: string;
-  /** Like `enterGluster`, with Calico's private mounts. */
+  /** Script that runs its arguments in the agent's network and with Calico's private mounts. */
   readonly enterCalico: string;
   /** Like `enterCalico`, plus the private mounts of an external Mesos agent. */
   readonly enterMesos: string;
@@ -49,12 +43,8 @@ export function agentFolders(cluster: LocalCluster, agent: LocalAgent): AgentFol
   const state = join(cluster.stateDir, 'agents', agent.name);
   const calicoRun = join(run, 'calico-run');
   return {
-    glusterState: join(state, 'glusterd'),
-    glusterRun: join(run, 'run'),
-    brick: join(state, 'brick'),
     share: join(agent.storageDir, 'share'),
     rawShare: join(run, 'raw-share'),
-    enterGluster: join(run, 'enter-gluster'),
     enterCalico: join(run, 'enter-calico'),
     enterMesos: join(run, 'enter-mesos'),
     mesosRun: join(run, 'mesos-run'),
@@ -83,12 +73,14 @@ export async function createAgentFolders(cluster: LocalCluster, journal: Journal
       agent.workDir,
       agent.cniConfigDir,
     ];
-    // Skip mount points: even stat fails on the mount of a dead GlusterFS client.
+    // Skip mount points: even stat fails on the mount of a dead FUSE client.
     for (const folder of required) if (!isMountPoint(folder)) mkdirSync(folder, { recursive: true });
-    // Container users must traverse both folders, which an earlier run may have created under a restrictive umask. Once mounted,
-    // `storageDir` is read-only.
-    for (const folder of [agent.storageDir, folders.share])
-      if (!isMountPoint(folder) && (statSync(folder).mode & 0o777) !== 0o755) chmodSync(folder, 0o755);
+    // Container users must traverse `storageDir`, whatever the umask. Once mounted, it is read-only. While the share is missing, their
+    // access must fail instead of finding no file.
+    if (!isMountPoint(agent.storageDir)) {
+      chmodSync(agent.storageDir, 0o755);
+      if (!isMountPoint(folders.share)) chmodSync(folders.share, 0);
+    }
 
     const hosts = cluster.agents.map(({ name, address }) => `${address} ${name}\n`);
     writeIfDifferent(join(run, 'hosts'), `127.0.0.1 localhost\n${hosts.join('')}`);
@@ -137,12 +129,12 @@ export function missingMounts(cluster: LocalCluster): readonly string[] {
   ]);
 }
 
-export type Bind = readonly [from: string, to: string];
+type Bind = readonly [from: string, to: string];
 
 /** The private files for name resolution, from an agent's run folder. */
-export const nameBinds = (run: string): readonly Bind[] => ['hosts', 'resolv.conf'].map((file) => [join(run, file), `/etc/${file}`]);
+const nameBinds = (run: string): readonly Bind[] => ['hosts', 'resolv.conf'].map((file) => [join(run, file), `/etc/${file}`]);
 
-export function writeEnter(path: string, agent: LocalAgent, binds: readonly Bind[]): void {
+function writeEnter(path: string, agent: LocalAgent, binds: readonly Bind[]): void {
   writeExecutable(
     path,
     [

@@ -8,7 +8,6 @@ import { createMesosContainers } from '../../../adapters/mesos-containerizer/eng
 import { activeAgents, frameworkTasks } from '../../../adapters/mesos/operator.ts';
 import { connect } from '../../../adapters/ssh/connection.ts';
 import { acrossReload } from '../../../adapters/ssh/reload.ts';
-import { staleLimitMs } from '../../../storage/gluster.ts';
 import { injectNetworkFault } from './network-fault.ts';
 import { servicesFolder } from '../description.ts';
 import { Canary } from '../../../operations/verify/listeners.ts';
@@ -56,7 +55,6 @@ export async function openChaosCluster(name: string): Promise<ChaosCluster> {
     name,
     size: Number(settings['nodes']),
     pool: cluster.pool,
-    staleMs: cluster.hasNameCache === true ? staleLimitMs : 0,
     outside,
     token: await gatewayTokenOf(
       { name, keyFile: keyPath(name), logins: settings['logins'] === 'true' },

@@ -159,7 +159,7 @@ export async function completeCalico(cluster: LocalCluster): Promise<void> {
   const calico = createCalicoDatastore(cluster.infraEtcd);
   const bits = Number(cluster.subnet.split('/')[1]);
   await calico.initialize({
-    // With NAT, a container's traffic would carry its agent's address, which GlusterFS' `auth.allow` admits.
+    // With NAT, a container's traffic would carry its agent's address, which the packet rules admit.
     natOutgoing: false,
     endpointToHost: endpointToHost(cluster),
     poolName: cluster.network,

@@ -9,6 +9,7 @@ import { clusterPaths, readDescription } from '../description.ts';
 import { chooseNotebookDir } from '../notebook-dir/choose.ts';
 import { limitationsOf, nestedMountWarnings, notebookDirWarnings } from '../notebook-dir/mount.ts';
 import { checkPool, masterPorts } from '../settings/settings.ts';
+import { planCeph } from '../share/ceph/record.ts';
 import { sharePath } from '../share/choice.ts';
 import { chooseStorage } from '../share/choose-folder.ts';
 import { configPath } from '../access/cluster-files.ts';
@@ -74,7 +75,8 @@ function localClusterChecks(given: Settings, options: Options, output: Output): 
     sso: () => checkSso(settings, url),
     'notebook-dir': () => checkFolder(settings, isFolderNamed),
     storage: async () => {
-      if (settings.storage !== undefined && settings.storage !== replicated && !isRoot) return needsRoot;
+      if (settings.storage !== undefined && !isRoot) return needsRoot;
+      if (settings.storage === replicated) return ok(`CephFS, with three stores of ${planCeph(settings).storeMib} MiB`);
       const storage = await chooseStorage(settings, options);
       return storage === undefined ? null : ok(`one copy of the files, in "${sharePath(storage)}"`);
     },

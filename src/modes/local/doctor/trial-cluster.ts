@@ -1,13 +1,12 @@
 /**
- * A temporary cluster that shows whether `up` can work on this host. It runs the steps of `up` that depend on the host, with two agents
- * and without the node image, etcd, Mesos and Calico. Its name derives from the real cluster's, so the next trial removes an abandoned one.
+ * A temporary cluster that shows whether `up` can work on this host. It runs the steps of `up` that depend on the host, with two agents,
+ * a folder as the share, and without the node image, etcd, Mesos and Calico. Its name derives from the real cluster's, so the next trial removes an abandoned one.
  */
 import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { MachineError } from '../../../domain/errors.ts';
 import type { Settings } from '../../../domain/settings.ts';
-import { replicated } from '../../../domain/settings/topics/infrastructure.ts';
 import { command, tryCommand } from '../../../util/process.ts';
 import { agentFolders, createAgentFolders } from '../agents/agent-mounts.ts';
 import { isBridgeOpen } from '../network/bridge-probe.ts';
@@ -42,7 +41,7 @@ export class TrialCluster {
   }
 
   /** Removes the trial cluster afterwards, also after a failure. Its state is on the disk that the cluster `name` uses. */
-  static run<T>({ name, storage }: Settings, use: (trial: TrialCluster) => Promise<T>): Promise<T> {
+  static run<T>({ name }: Settings, use: (trial: TrialCluster) => Promise<T>): Promise<T> {
     const trialName = `doctor-${createHash('sha256').update(name).digest('hex').slice(0, 12)}`;
     const { state } = clusterPaths(trialName);
     const layout: ClusterLayout = {
@@ -52,8 +51,6 @@ export class TrialCluster {
       mesos: 'embedded',
       calicoBinDir: '',
       imageTag: '',
-      // A trial never writes to the user's folder.
-      isReplicated: storage === replicated,
     };
     const onClusterDisk = join(clusterPaths(name).state, '.doctor');
     const remove = async (): Promise<void> => {
@@ -95,10 +92,7 @@ export class TrialCluster {
     const cluster = this.#cluster;
     const share = shareOf(cluster);
     await createAgentFolders(cluster, journalOf(cluster.name));
-    await supervise(cluster, (services) => {
-      addDockerServices(cluster, services);
-      share.addServices(services);
-    });
+    await supervise(cluster, (services) => addDockerServices(cluster, services));
     await share.start(servicesFolder(cluster));
     for (const agent of cluster.agents) writeFileSync(join(agentFolders(cluster, agent).share, agent.name), content);
     return share.title;

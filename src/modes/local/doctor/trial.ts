@@ -2,7 +2,6 @@
 import { readFileSync } from 'node:fs';
 import type { Settings } from '../../../domain/settings.ts';
 import { missingPrograms } from '../../../host/checks/host.ts';
-import { sharePrograms } from '../share/choice.ts';
 import { programPackages } from '../../../host/needs/cluster-host.ts';
 import { isRoot, needsRoot } from '../lifecycle/host-checks.ts';
 import { TrialCluster, type DockerFeatures } from './trial-cluster.ts';
@@ -14,7 +13,7 @@ const signals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 
 /** @param earlier the findings of the other checks */
 export async function runTrial(settings: Settings, earlier: readonly Finding[]): Promise<readonly Finding[]> {
-  const obstacle = obstacleOf(settings, earlier);
+  const obstacle = obstacleOf(earlier);
   if (obstacle !== null) return [{ id: 'trial', ...obstacle }];
   // A signal takes effect after the trial cluster is removed.
   let received: NodeJS.Signals | undefined;
@@ -30,11 +29,11 @@ export async function runTrial(settings: Settings, earlier: readonly Finding[]):
   }
 }
 
-function obstacleOf(settings: Settings, earlier: readonly Finding[]): Result | null {
+function obstacleOf(earlier: readonly Finding[]): Result | null {
   if (!isRoot) return needsRoot;
   const failed = earlier.find(({ id, status }) => status === 'error' && prerequisites.includes(id));
   if (failed !== undefined) return skipped(`no trial cluster, because of the error in ${failed.id}`, 'Fix it, then repeat this command.');
-  if (missingPrograms(Object.keys({ ...programPackages, ...sharePrograms(settings) })).length === 0) return null;
+  if (missingPrograms(Object.keys(programPackages)).length === 0) return null;
   return skipped('no trial cluster without the missing programs', '`./regent image` installs them. Then repeat this command.');
 }
 

@@ -2,7 +2,7 @@
  * The cgroup of a local cluster (cgroups(7); version 1, version 2 or hybrid). Every process and container of the cluster stays in it for
  * life, whatever it forks or renames itself to. `down` therefore needs no process names, and never kills a reused pid.
  *
- * Only etcd has a high CPU weight, because it has the shortest deadlines and starts no programs. GlusterFS and the gateway work for
+ * Only etcd has a high CPU weight, because it has the shortest deadlines and starts no programs. The storage and the gateway work for
  * notebooks, and would pass such a weight on to them, so the services get only a moderate one.
  */
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmdirSync, writeFileSync } from 'node:fs';

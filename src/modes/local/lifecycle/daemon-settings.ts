@@ -7,7 +7,6 @@ import { inspectAddress } from '../access/urls.ts';
 import { infraEtcdOf } from '../control-plane/infra-etcd.ts';
 import { mesosCredentials } from '../control-plane/mesos-credentials.ts';
 import type { LocalCluster } from '../description.ts';
-import { shareOf } from '../share/share.ts';
 import { hasOwnCertificate, certificateFor } from './certificate.ts';
 
 interface Findings {
@@ -27,7 +26,6 @@ export async function daemonSettingsOf(
   const { name, mesos } = settings;
   const infra = infraEtcdOf(cluster, 'daemon');
   const own = mesosCredentials(cluster.runDir);
-  const { bricks } = shareOf(cluster);
   return {
     ...settings,
     ...(hasOwnCertificate(settings) && certificateFor(settings)),
@@ -48,11 +46,9 @@ export async function daemonSettingsOf(
     socket: socketPath(name),
     inspect: await inspectAddress(settings.inspect, formerInspect),
     calicoBinDir: cluster.calicoBinDir,
-    shareCache: cluster.hasNameCache === true ? '1s' : undefined,
     egressMode: cluster.egressMode,
     notebookDir: cluster.notebookDir?.given,
     ...(settings.logins !== true && withoutLogins),
-    storageBricks: bricks.length === 0 ? undefined : bricks,
     stallMs: readStallMs(),
   };
 }

@@ -88,7 +88,18 @@ export async function removeClusterLocked(
       await restoreMachine();
     });
   });
-  const kept = ['agents', 'docker', 'infra-etcd', 'infra-etcd-logins', 'key', 'mesos-master', savedSettingsFile, 'snapshots', 'storage']
+  const kept = [
+    'agents',
+    'ceph.json',
+    'docker',
+    'infra-etcd',
+    'infra-etcd-logins',
+    'key',
+    'mesos-master',
+    savedSettingsFile,
+    'snapshots',
+    'storage',
+  ]
     .map((entry) => join(paths.state, entry))
     .concat(paths.log)
     .filter((path) => existsSync(path));

@@ -35,7 +35,7 @@ export async function startInfrastructure(options: Options, output: Output): Pro
   const phases = phasesOf(output);
   if (!output.quiet && !output.json) output.err(`regent: rig ${given.name}\n`);
   const wanted = { ...(await localSettings(plan, phases, warn)), notebookDir, storage, mesos: 'external' as const };
-  await moveShareIfDue(wanted, phases, warn);
+  await moveShareIfDue(wanted, phases);
   const cluster = await provisionCluster(wanted, phases, warn);
   savePlan(plan);
   const master = masterOf(cluster, given);

@@ -20,8 +20,6 @@ import { readConfig } from '../access/cluster-files.ts';
 import { refuseNamedFiles } from '../../../storage/host-folders/named-files.ts';
 import { refuseNeighbourPorts } from '../network/neighbour-ports.ts';
 import { restoreRecordPath } from '../restore/record.ts';
-import { shareCacheOf } from '../settings/settings.ts';
-import { usesGluster } from '../share/choice.ts';
 import { mergeKeepingStorage } from '../share/setting.ts';
 import { asOption, howToChange, type MergedSettings } from '../settings/merge-settings.ts';
 import type { Output } from '../../../util/output.ts';
@@ -130,8 +128,8 @@ function readSaved(name: string, cluster: LocalCluster | null, isReset: boolean)
 
 export function valuesInEffect(cluster: LocalCluster | null, config: SettingValues | null): SettingSource['values'] {
   if (cluster === null) return {};
-  // The two files are compared by content, in `refuseOtherImage`. A folder has no cache, and so satisfies any `share-cache`.
-  const apart = ['image', 'requirements', 'share-cache'];
+  // The two files are compared by content, in `refuseOtherImage`.
+  const apart = ['image', 'requirements'];
   const flags = config === null ? [] : savedSpecs.map(({ flag }) => flag).filter((flag) => !apart.includes(flag));
   return {
     ...Object.fromEntries(flags.map((flag) => [flag, config?.[flag]])),
@@ -140,7 +138,6 @@ export function valuesInEffect(cluster: LocalCluster | null, config: SettingValu
     pool: cluster.pool,
     'calico-bin': cluster.calicoBinDir,
     'notebook-dir': cluster.notebookDir?.given,
-    ...(usesGluster(cluster) && { 'share-cache': shareCacheOf(cluster) }),
     'egress-mode': cluster.egressMode ?? 'proxy',
   };
 }

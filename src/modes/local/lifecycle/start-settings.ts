@@ -7,6 +7,7 @@ import { replicated } from '../../../domain/settings/topics/infrastructure.ts';
 import { embeddedCalico, isEmbeddedCalico } from '../../../host/calico.ts';
 import { cacheDirectory, nodeImage, packagesOf, type NodeImage, type NotebookPackages } from '../../../host/image/image.ts';
 import { isCalicoFolder, provideCalicoFolder } from '../../../host/engines/calico-folder.ts';
+import { provideCeph } from '../../../storage/ceph/programs.ts';
 import { attempt } from '../../../util/attempt.ts';
 import { clusterPaths, readDescription } from '../description.ts';
 import { routedNetworks } from '../network/addresses.ts';
@@ -14,6 +15,7 @@ import { savedArchivePath } from '../docker/image-archives.ts';
 import type { Phase } from '../../../util/phase.ts';
 import type { SavedSettings } from '../settings/saved-settings.ts';
 import type { LocalSettings } from '../settings/settings.ts';
+import { isCephBuilt } from '../share/choice.ts';
 import { etcdOf, nodeOf } from '../../../host/versions/contents.ts';
 import { commandVersion, isCommandInCopy } from '../../../host/versions/manifest.ts';
 import { versions } from '../versions/store.ts';
@@ -28,7 +30,7 @@ export interface ImagePlan extends Pick<SavedSettings, 'imageInputs'> {
 }
 
 /**
- * Converts the user's settings into a local cluster's, and builds the node image if it is missing.
+ * Converts the user's settings into a local cluster's, and builds the node image and Ceph if they are missing.
  *
  * @throws {UsageError} if `calico-bin` lacks a program, the image archive is invalid, or a package cannot be installed
  *
@@ -41,6 +43,7 @@ export async function localSettings(plan: ImagePlan, phase: Phase, warn: (messag
   const packages = packagesOf(settings, plan.imageInputs['requirements'], plan.previousRequirements);
   const image = await chooseImage(plan, packages, phase, warn);
   warnOfUnsupported(cacheDirectory(), packages, warn);
+  if (settings.storage === replicated && !isCephBuilt()) await phase('build Ceph', () => provideCeph(cacheDirectory(), () => undefined));
   const machineMib = totalmem() / 1024 ** 2;
   return {
     name: settings.name,
@@ -57,7 +60,7 @@ export async function localSettings(plan: ImagePlan, phase: Phase, warn: (messag
     mesos: settings.mesos === undefined ? 'embedded' : 'external',
     masters: settings.masters,
     isReplicated: settings.storage === replicated,
-    shareCache: settings.shareCache,
+    storageSize: settings.storageSize,
     egressMode: settings.egressMode,
     standbys: settings.standbys,
     // Every agent offers all of the host's CPUs. That is harmless, because CPUs are allocated only as relative weights.

@@ -92,7 +92,7 @@ export async function startCluster(
   if (!output.quiet && !output.json) output.err(`regent: cluster ${name}\n`);
   const wanted = await prepareImage(start, folders);
   // systemd would end a long copy at its start timeout, and begin it again for ever.
-  if (!isInitSystem) await moveShareIfDue(wanted, start.phase, start.warn);
+  if (!isInitSystem) await moveShareIfDue(wanted, start.phase);
   const readStallMs = beginMeasuringStalls(settings);
   const cluster = await provision(start, wanted);
   await beforeDaemon?.(cluster);

@@ -89,7 +89,7 @@ interface Provisioning {
 }
 
 /** Allocates the cluster, creates its network and folders, and starts runit. */
-export async function createAgents({ settings, nothingRan, warn }: Provisioning): Promise<LocalCluster> {
+async function createAgents({ settings, nothingRan, warn }: Provisioning): Promise<LocalCluster> {
   const imagePath = settings.isVersioned === true ? savedArchivePath(settings.name, settings.imageTag) : settings.imagePath;
   await prepare(settings);
   await unblockReplication(settings.name);
@@ -200,7 +200,7 @@ export async function supervise(cluster: LocalCluster, add: (services: string) =
 function addServices(cluster: LocalCluster, services: string, settings: LocalSettings): void {
   addDockerServices(cluster, services);
   addControlPlaneServices(cluster, services, settings);
-  shareOf(cluster).addServices(services);
+  shareOf(cluster).addServices(services, settings);
   // The supervisor scans for new folders only every 5 s, so create placeholders now. Their scripts are written later.
   for (const name of [...daemonNames(settings.standbys), 'gateway']) reserveService(cluster, services, name);
 }

@@ -1,6 +1,6 @@
 /**
  * Each local cluster has one nftables table on the host, which admits only its bridge and root to its networks. Without it, the host would
- * expose the cluster's services, such as GlusterFS, which has no password, on every link and to every account.
+ * expose the cluster's services, such as the storage's keepers, which have no password, on every link and to every account.
  *
  * A packet from the host to a container crosses the bridge twice if the container's address was borrowed from another agent's block,
  * because that agent forwards it.

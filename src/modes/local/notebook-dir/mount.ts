@@ -1,6 +1,6 @@
 /**
  * Mounts the user's folder beside each agent's share, inside the folder that containers already bind. Below the share, the kernel would
- * detach it whenever a lookup there fails, and every access would wait for GlusterFS.
+ * detach it whenever a lookup there fails, and every access would wait for the share.
  */
 import { chmodSync, mkdirSync, rmSync, statSync, writeFileSync, type BigIntStats } from 'node:fs';
 import { join } from 'node:path';

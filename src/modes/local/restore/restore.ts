@@ -12,7 +12,6 @@ import { givenValues, readSettings } from '../../../domain/settings.ts';
 import { agentFolders } from '../agents/agent-mounts.ts';
 import { storageToRestore } from '../share/choose-folder.ts';
 import { mergeKeepingStorage } from '../share/setting.ts';
-import { shareOf } from '../share/share.ts';
 import { readDescription, readFormerDescription, clusterPaths, type LocalCluster } from '../description.ts';
 import { arrangeNotebooks, unlinkNotebooks } from '../notebook-dir/link.ts';
 import { notebookMountOf } from '../notebook-dir/mount.ts';
@@ -149,14 +148,13 @@ async function restoreData(job: RestoreJob, cluster: LocalCluster, step: Restore
   const { notebookDir: folder } = cluster;
   if (step === 'data') {
     await importSecrets({ servers: cluster.infraEtcd, clusterName: job.name, keyFile: keyPath(job.name) }, job.manifest.secrets);
-    const { bricks } = shareOf(cluster);
     // In the backup of a share, hard links may cross the border of the notebooks, so it can only be extracted whole.
     const isSplit = folder !== undefined && 'notebook-dir' in job.manifest.settings;
     unlinkNotebooks(share);
-    if (folder === undefined) await restoreFiles(job, share, output, { bricks });
+    if (folder === undefined) await restoreFiles(job, share, output);
     else {
       const ids = await translateAccounts(job.manifest, folder);
-      await restoreFiles(job, share, output, { bricks, hasNotebooks: !isSplit, adapt: (copy) => translateHistory(copy, ids) });
+      await restoreFiles(job, share, output, { hasNotebooks: !isSplit, adapt: (copy) => translateHistory(copy, ids) });
       await withArchive(job, 'notebook folder', output, (archive) =>
         restoreFolder(folder, notebookMountOf(agent), job.backup.id, isSplit ? archive : () => archiveNotebooks(share), ids),
       );

@@ -45,8 +45,8 @@ export const savedSettingsFile = 'settings.json';
  */
 export function readSavedSettings(folders: Folders, cluster: Layout | null): SavedSettings {
   const saved = readStored(folders, cluster);
-  // Up to 0.6.0, `up` saved `storage` and used GlusterFS all the same.
-  if (cluster === null || cluster.storage !== undefined || cluster.ownShare === 'replicated') return saved;
+  // Up to 0.6.0, `up` saved `storage` and used GlusterFS all the same. A share that was `replicated` on GlusterFS moves to a folder.
+  if (cluster === null || cluster.storage !== undefined || cluster.ownShare === 'ceph') return saved;
   const { storage: _ignored, ...settings } = saved.settings;
   return { ...saved, settings };
 }

@@ -6,7 +6,6 @@ import { join } from 'node:path';
 import { chooseNet, type ListedNetwork } from '../../../domain/egress/own-networks.ts';
 import { MachineError, RegentError, UsageError } from '../../../domain/errors.ts';
 import { isClusterName } from '../../../domain/settings.ts';
-import type { ShareCache } from '../../../storage/gluster.ts';
 import { isEmbeddedCalico } from '../../../host/calico.ts';
 import { formatNet, parseNet, parseRoutes, type TakenNet } from '../network/addresses.ts';
 import {
@@ -19,7 +18,7 @@ import {
 } from '../description.ts';
 import { accessOf } from '../../../adapters/calico/datastore.ts';
 import { infraEtcdOf } from '../control-plane/infra-etcd.ts';
-import { findShare, usesGluster, type ShareChoice } from '../share/choice.ts';
+import { findShare, type ShareChoice } from '../share/choice.ts';
 import { zooKeeperServers } from '../control-plane/zookeeper.ts';
 import { contains, formatAddress, overlaps, type Network } from '../../../util/ipv4.ts';
 
@@ -44,8 +43,6 @@ export interface LocalSettings {
   readonly mesos: 'embedded' | 'external';
   /** The number of embedded Mesos masters. Default: 1. */
   readonly masters?: 1 | 3;
-  /** Default: as before, or `off` for a new cluster. Only GlusterFS has a cache. */
-  readonly shareCache?: ShareCache | undefined;
   /** Default: as before, or `routed` for a new cluster. */
   readonly egressMode?: 'routed' | 'proxy' | undefined;
   /** A cluster that is up keeps the one that it has. */
@@ -54,6 +51,7 @@ export interface LocalSettings {
   readonly storage?: StorageFolder | undefined;
   /** Whether the setting `storage` is `replicated`. */
   readonly isReplicated?: boolean;
+  readonly storageSize?: number | undefined;
   /** The number of standby daemons. Default: 0. */
   readonly standbys?: number;
   /** Resources that each agent offers. */
@@ -73,11 +71,11 @@ export type ClusterLayout = Pick<
   | 'isVersioned'
   | 'mesos'
   | 'masters'
-  | 'shareCache'
   | 'egressMode'
   | 'notebookDir'
   | 'storage'
   | 'isReplicated'
+  | 'storageSize'
 >;
 
 /** The service names of the cluster's daemons. Any of them may be the active one. */
@@ -131,16 +129,15 @@ export function planCluster(
   const hostAddress = formatAddress(base + 1);
   const masters = masterPorts(settings).map((port) => `http://${hostAddress}:${port}`);
   const zookeeper = settings.mesos === 'embedded' && masters.length > 1 ? zooKeeperServers(hostAddress) : [];
-  const { notebookDir, storage } = standing ?? settings;
+  const { notebookDir, storage, storageSize } = standing ?? settings;
   const previous = standing ?? former;
   const egressMode = settings.egressMode ?? (previous === null && found === null ? 'routed' : previous?.egressMode);
-  const wanted = settings.isReplicated === true ? 'replicated' : found === null ? 'folder' : found.ownShare;
+  const wanted = settings.isReplicated === true ? 'ceph' : found === null ? 'folder' : found.ownShare;
   const ownShare = standing !== null ? standing.ownShare : storage === undefined ? wanted : undefined;
-  const hasNameCache = usesGluster({ storage, ownShare }) && (settings.shareCache ?? shareCacheOf(previous)) === '1s';
   return {
     ...((standing ?? settings).isVersioned === true && { isVersioned: true }),
     ...(ownShare !== undefined && { ownShare }),
-    ...(hasNameCache && { hasNameCache }),
+    ...(storageSize !== undefined && { storageSize }),
     ...(egressMode === 'routed' && { egressMode }),
     ...(notebookDir !== undefined && { notebookDir }),
     ...(storage !== undefined && { storage }),
@@ -175,8 +172,6 @@ export function planCluster(
   };
 }
 
-export const shareCacheOf = (cluster: LocalCluster | null): ShareCache => (cluster?.hasNameCache === true ? '1s' : 'off');
-
 /** Rejects changes to settings that are fixed while the cluster is up. */
 function refuseOtherSettings(settings: ClusterLayout, standing: LocalCluster): void {
   if (accessOf(standing.infraEtcd).login === undefined)
@@ -190,7 +185,6 @@ function refuseOtherSettings(settings: ClusterLayout, standing: LocalCluster): v
   const requested: (readonly [string, string | undefined, string])[] = [
     ['--agents', String(settings.agents), String(standing.agents.length)],
     ['--pool', settings.pool === undefined ? undefined : formatNet(parseNet(settings.pool)), standing.pool],
-    ['--share-cache', usesGluster(standing) ? settings.shareCache : undefined, shareCacheOf(standing)],
     ['--egress-mode', settings.egressMode, standing.egressMode ?? 'proxy'],
   ];
   const calico = [settings.calicoBinDir, standing.calicoBinDir] as const;

@@ -2,20 +2,22 @@
 import { chmodSync, existsSync, mkdirSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { replicated } from '../../../domain/settings/topics/infrastructure.ts';
-import { copyPrograms, glusterPrograms } from '../../../host/needs/cluster-host.ts';
+import { cacheDirectory } from '../../../host/image/image.ts';
 import type { Programs } from '../../../host/needs/needs.ts';
+import { cephRootName } from '../../../storage/ceph/programs.ts';
+import { readerPrograms } from '../../../storage/glusterfs.ts';
 import { syncFolder } from '../../../util/files.ts';
 import { clusterPaths, readDescription, readFormerDescription, type LocalCluster, type StorageFolder } from '../description.ts';
+import { cephRecordFile } from './ceph/record.ts';
 
 export interface ShareChoice {
   readonly storage?: LocalCluster['storage'] | undefined;
   readonly ownShare?: LocalCluster['ownShare'] | undefined;
 }
 
-export const usesGluster = ({ storage, ownShare }: ShareChoice): boolean => storage === undefined && ownShare !== 'folder';
-
-/** Whether the cluster has GlusterFS only because that was the default when it was created. */
-export const isFormerDefault = ({ storage, ownShare }: ShareChoice): boolean => storage === undefined && ownShare === undefined;
+/** Whether the files have yet to move from GlusterFS to a folder. */
+export const usesGluster = ({ storage, ownShare }: ShareChoice): boolean =>
+  storage === undefined && (ownShare === undefined || ownShare === 'replicated');
 
 export const sharePath = ({ path }: Pick<StorageFolder, 'path'>): string => join(path, 'share');
 
@@ -41,13 +43,15 @@ export function findShare(name: string): ShareChoice | null {
   const described = readDescription(name) ?? readFormerDescription(name);
   if (described !== null) return described;
   if (existsSync(sharePath(ownStorage(state)))) return { ownShare: 'folder' };
+  if (existsSync(cephRecordFile(state))) return { ownShare: 'ceph' };
   return existsSync(volumeMarker(state)) ? {} : null;
 }
 
 /** The further programs that the share needs. @param storage the value of the setting */
 export function sharePrograms({ name, storage }: { readonly name: string; readonly storage: string | undefined }): Programs {
-  if (storage !== undefined) return storage === replicated ? glusterPrograms : {};
+  if (storage === replicated) return isCephBuilt() ? {} : { mmdebstrap: 'mmdebstrap' };
   const found = findShare(name);
-  if (found === null || !usesGluster(found)) return {};
-  return { ...glusterPrograms, ...(isFormerDefault(found) && copyPrograms) };
+  return found !== null && usesGluster(found) ? readerPrograms : {};
 }
+
+export const isCephBuilt = (): boolean => existsSync(join(cacheDirectory(), cephRootName()));

@@ -20,6 +20,7 @@ import { readDescription, readFormerDescription, type LocalCluster, type Storage
 import { refuseFileSystem, refuseRegentsFiles } from '../notebook-dir/choose.ts';
 import { readRestoreRecord } from '../restore/record.ts';
 import { otherClusters } from '../settings/settings.ts';
+import { planCeph } from './ceph/record.ts';
 import { sharePath } from './choice.ts';
 
 const ifMoved = 'If the files have moved for good, pass --storage again.';
@@ -76,6 +77,7 @@ export async function storageToRestore(settings: Settings, options: Options, bac
  */
 export async function chooseStorage(settings: Settings, options: Options = {}): Promise<StorageFolder | undefined> {
   const { name, storage: given, notebookDir } = settings;
+  if (given === replicated) planCeph(settings);
   if (given === undefined || given === replicated) return undefined;
   const place = placeOf(given);
   const { path } = place;

@@ -22,7 +22,6 @@ export function folderShare(cluster: LocalCluster, storage: StorageFolder): Shar
     title: 'a folder',
     copies: 1,
     folder,
-    bricks: [],
     check,
     claim() {
       check();
@@ -41,7 +40,8 @@ export function folderShare(cluster: LocalCluster, storage: StorageFolder): Shar
       for (const agent of cluster.agents.slice(0, 1)) chownShare(agentFolders(cluster, agent).share);
     },
     remount: () => mountMissing(cluster, storage),
-    brickStates: () => Promise.resolve([]),
+    replicaStates: () => Promise.resolve([]),
+    space: () => null,
     warnings: () => warningsOf(cluster, storage),
   };
 }

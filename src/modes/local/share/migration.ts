@@ -6,20 +6,20 @@ import { existsSync, globSync, readdirSync, renameSync, statSync } from 'node:fs
 import { join } from 'node:path';
 import { MachineError } from '../../../domain/errors.ts';
 import { diskMib } from '../../../host/needs/cluster-host.ts';
+import { brickMib } from '../../../storage/glusterfs.ts';
 import { existingParent, freeMibAt, syncFolder } from '../../../util/files.ts';
 import { writeDescription, type LocalCluster } from '../description.ts';
-import { isFormerDefault, ownStorage, sharePath, volumeMarker } from './choice.ts';
-import { volumeMib } from './gluster/export.ts';
-
-export const needsShareMigration = (cluster: LocalCluster): boolean => isFormerDefault(cluster);
+import { findVolume } from './bricks.ts';
+import { ownStorage, sharePath, volumeMarker } from './choice.ts';
 
 const incomingName = 'share.incoming';
 
 /** Where the copy is made. No container ever sees this folder, so it can be deleted until the switch. */
 export const incomingFolder = (stateDir: string): string => join(ownStorage(stateDir).path, incomingName);
 
-/** Changes nothing. @throws {MachineError} if the copy would not fit, or its place is taken */
+/** Changes nothing. @throws {MachineError} if bricks are missing, the copy would not fit, or its place is taken */
 export async function requireRoomToMigrate(cluster: LocalCluster): Promise<void> {
+  const { intact } = findVolume(cluster);
   const storage = ownStorage(cluster.stateDir);
   // `down --purge` deletes all of this folder.
   const other = (existsSync(storage.path) ? readdirSync(storage.path) : []).find((name) => name !== 'lost+found' && name !== incomingName);
@@ -30,7 +30,7 @@ export async function requireRoomToMigrate(cluster: LocalCluster): Promise<void>
   const disk = existingParent(storage.path);
   // The cluster must still be able to start afterwards.
   const spareMib = statSync(disk).dev === statSync(cluster.stateDir).dev ? diskMib : 0;
-  const filesMib = await volumeMib(cluster);
+  const filesMib = Math.max(0, ...(await Promise.all(intact.map(({ brick }) => brickMib(brick)))));
   const missingMib = filesMib + spareMib - freeMibAt(disk);
   if (missingMib <= 0) return;
   throw new MachineError(
@@ -41,7 +41,7 @@ export async function requireRoomToMigrate(cluster: LocalCluster): Promise<void>
 
 /** Makes the finished copy the share. The cluster must be down. */
 export function switchToFolder(cluster: LocalCluster): void {
-  writeDescription({ ...cluster, ownShare: 'folder', hasNameCache: false }, [cluster.stateDir]);
+  writeDescription({ ...cluster, ownShare: 'folder' }, [cluster.stateDir]);
   finishSwitch(cluster.stateDir);
 }
 

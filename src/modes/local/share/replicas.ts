@@ -5,6 +5,6 @@ import { readDescription } from '../description.ts';
 export async function localReplicas(name: string): Promise<Replicas> {
   const cluster = readDescription(name);
   if (cluster === null) return 'unknown';
-  const bricks = await shareOf(cluster).brickStates();
-  return bricks.length === 0 ? null : replicasOf(bricks.map(({ state }) => state === 'online'));
+  const states = await shareOf(cluster).replicaStates();
+  return states.length === 0 ? null : replicasOf(states.map(({ state }) => state === 'online'));
 }

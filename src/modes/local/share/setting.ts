@@ -6,7 +6,7 @@ import { readSettings, type SettingSource } from '../../../domain/settings.ts';
 import { shellQuote } from '../../../util/shell.ts';
 import { replicated } from '../../../domain/settings/topics/infrastructure.ts';
 import { droppedBy, mergeSettings, type ExistingSettings, type MergedSettings } from '../settings/merge-settings.ts';
-import { isFormerDefault, type ShareChoice } from './choice.ts';
+import type { ShareChoice } from './choice.ts';
 
 /** The commands that move a cluster to another storage, and keep the original until the copy runs. @param wanted `undefined` for the default */
 function howToMove(name: string, wanted: string | undefined): string {
@@ -28,10 +28,10 @@ export function mergeKeepingStorage(
   existing: ExistingSettings,
   cluster: ShareChoice | null,
 ): MergedSettings {
-  const { name, storage: given } = readSettings(sources);
+  const { name, storage: given, storageSize } = readSettings(sources);
   const dropping = droppedBy(options).get('storage');
   const restored = dropping === undefined ? existing.saved['storage'] : undefined;
-  const storage = cluster === null ? (given ?? restored) : settingOf(cluster, given);
+  const storage = cluster === null ? (given ?? restored) : settingOf(cluster);
   const isChanged =
     given === undefined ? storage !== undefined && dropping === '--unset' : storage === undefined || !isSame(given, storage);
   const place = storage === undefined ? 'in its state directory' : storage === replicated ? 'on replicated storage' : `in "${storage}"`;
@@ -39,13 +39,14 @@ export function mergeKeepingStorage(
     throw new UsageError(`storage: the cluster ${name} keeps its files ${place}, which cannot change in place`, {
       next: howToMove(name, given),
     });
+  if (storageSize !== undefined && storage !== replicated)
+    throw new UsageError('storage-size applies only to replicated storage', {
+      next: 'Omit it, or create a cluster with --storage replicated.',
+    });
   const merged = mergeSettings([...sources, { place: () => 'storage', values: { storage } }], options, existing);
   return { ...merged, settings: { ...merged.settings, storage } };
 }
 
-/** A cluster that still has GlusterFS as its former default may choose to keep it. */
-function settingOf(cluster: ShareChoice, given: string | undefined): string | undefined {
-  return cluster.ownShare === 'replicated' || (isFormerDefault(cluster) && given === replicated) ? replicated : cluster.storage?.given;
-}
+const settingOf = ({ ownShare, storage }: ShareChoice): string | undefined => (ownShare === 'ceph' ? replicated : storage?.given);
 
 const isSame = (one: string, other: string): boolean => normalize(`${one}/`) === normalize(`${other}/`);

@@ -23,7 +23,8 @@ import { prepareUpgrade } from './prepare.ts';
 import { runChange, type Steps } from '../change/run.ts';
 import type { KernelWaitRequest } from '../../../operations/kernel-wait.ts';
 import { containerPids } from '../final-snapshot/replication-block.ts';
-import { needsShareMigration, requireRoomToMigrate } from '../share/migration.ts';
+import { usesGluster } from '../share/choice.ts';
+import { requireRoomToMigrate } from '../share/migration.ts';
 import { clusterEvacuation } from '../../../operations/evacuate.ts';
 import { supervisorsOf } from './supervisors.ts';
 import { resumeService, suspendService } from './suspend.ts';
@@ -50,7 +51,7 @@ export function stopAndStart(
 ): UpgradePlan {
   const to = commandVersion();
   const former = readFormerDescription(name);
-  const plan = planStopAndStart({ from, to }, prepare === undefined, former !== null && needsShareMigration(former));
+  const plan = planStopAndStart({ from, to }, prepare === undefined, former !== null && usesGluster(former));
   const kernels = clusterEvacuation(supervisorsOf(name), wait, output);
   /** The cluster, unless an interrupted command has removed its containers. The next start deletes the marker before it has any. */
   const unstopped = (): LocalCluster | null => {
@@ -91,7 +92,7 @@ export function stopAndStart(
 
 async function requireRoom(cluster: LocalCluster): Promise<void> {
   try {
-    if (needsShareMigration(cluster)) await requireRoomToMigrate(cluster);
+    if (usesGluster(cluster)) await requireRoomToMigrate(cluster);
   } catch (error) {
     throw error instanceof MachineError ? new MachineError(error.message, { next: `Nothing was changed. ${error.next ?? ''}` }) : error;
   }

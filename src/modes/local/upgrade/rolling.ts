@@ -39,6 +39,7 @@ import { checkStart } from '../lifecycle/check-settings.ts';
 import { startCluster } from '../lifecycle/start.ts';
 import { planStart, type StartPlan } from '../lifecycle/start-plan.ts';
 import type { UpgradePlan } from '../../../operations/upgrade-plan.ts';
+import { addKeepers } from '../share/ceph/services.ts';
 import { prepareUpgrade } from './prepare.ts';
 import { localApi, readStatus } from '../access/api.ts';
 
@@ -137,6 +138,7 @@ function upgradeSteps(cluster: LocalCluster, record: UpgradeRecord, start: Start
           adoptNewDefaults(configPath(name), start.explicit);
           addControlPlaneServices(upgraded, servicesFolder(cluster), wanted);
           addClusterServices(upgraded, wanted, settings);
+          if (cluster.ownShare === 'ceph') addKeepers(upgraded, servicesFolder(cluster), wanted);
         } else {
           restoreFiles(record.previousFiles);
           versions.select(name, record.from);

@@ -1,4 +1,4 @@
-/** The services that an upgrade moves to another versioned copy. Containers, Docker and GlusterFS keep running. */
+/** The services that an upgrade moves to another versioned copy. Containers, Docker and Ceph keep running. */
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { isEmbeddedCalico } from '../../../host/calico.ts';
@@ -18,7 +18,12 @@ export function serviceGroups(cluster: LocalCluster): readonly (readonly string[
   const starting = (prefix: string): readonly string[] => names.filter((name) => name.startsWith(prefix));
   return [
     names.filter(isDaemon),
-    ['upkeep', ...(isEmbeddedCalico(cluster.calicoBinDir) ? starting('felix-') : []), ...starting('mesos-agent-')],
+    [
+      'upkeep',
+      ...(isEmbeddedCalico(cluster.calicoBinDir) ? starting('felix-') : []),
+      ...starting('mesos-agent-'),
+      ...starting('storage-keeper-'),
+    ],
     starting('mesos-master'),
     ['gateway'],
   ].filter((group) => group.length > 0);

@@ -10,7 +10,7 @@ import { readDescription, requireKnownState, type LocalCluster } from '../descri
 import { withLock } from '../../../util/lock.ts';
 import { chooseStrategy, etcdMinorOf } from '../../../host/versions/compatibility.ts';
 import { commandVersion } from '../../../host/versions/manifest.ts';
-import { needsShareMigration } from '../share/migration.ts';
+import { usesGluster } from '../share/choice.ts';
 import { versions } from '../versions/store.ts';
 import { readConfig } from '../access/cluster-files.ts';
 import { requireRoot } from '../../../util/require-root.ts';
@@ -62,7 +62,7 @@ async function planLocal(name: string, wait: KernelWaitRequest, output: Output):
     { id: commandVersion(), formats, etcdMinor: etcdMinorOf(installationRoot) },
     Object.keys(config).filter((key) => !settingSpecs.some(({ flag }) => flag === key)),
   );
-  const plan = strategy === 'restart' || needsShareMigration(cluster) ? planRestart : planRolling;
+  const plan = strategy === 'restart' || usesGluster(cluster) ? planRestart : planRolling;
   return withAdvice(await plan(cluster, running.id, wait, output));
 }
 

@@ -9,7 +9,7 @@ import { ipMonitor, monitorChanges, nftMonitor } from '../../../util/change-moni
 import { RegentError } from '../../../domain/errors.ts';
 import { createEvent, type RegentEvent, type ReportEvent } from '../../../domain/events/catalog.ts';
 import { createAgentFolders, missingMounts } from '../agents/agent-mounts.ts';
-import { servicesFolder, type LocalCluster } from '../description.ts';
+import type { LocalCluster } from '../description.ts';
 import { ensureFirewallOpen } from '../network/firewall.ts';
 import { journalOf, type Journal } from '../host/journal.ts';
 import { machineLock, withLock } from '../../../util/lock.ts';
@@ -37,15 +37,14 @@ function monitorHost(): () => boolean {
 /** Runs until the process exits. Reports each repair, and each distinct failure once. */
 export function startHostReconciler(cluster: LocalCluster, report: ReportEvent, journal: Journal = journalOf(cluster.name)): void {
   let lastFailure = '';
-  const suspects = new Set<number>();
   const mayHaveChanged = monitorHost();
   let isSettled = false;
   const reconcile = async (): Promise<void> => {
     try {
       if (mayHaveChanged() || !isSettled) {
-        const repairs = await repairHostResources(cluster, journal, suspects);
+        const repairs = await repairHostResources(cluster, journal);
         for (const event of repairs ?? []) report(event);
-        isSettled = repairs?.length === 0 && suspects.size === 0;
+        isSettled = repairs?.length === 0;
       }
       lastFailure = '';
     } catch (error) {
@@ -60,11 +59,7 @@ export function startHostReconciler(cluster: LocalCluster, report: ReportEvent, 
 }
 
 /** @returns an event for each repair; `null` if the lock is taken */
-export async function repairHostResources(
-  cluster: LocalCluster,
-  journal: Journal,
-  suspects: Set<number>,
-): Promise<readonly RegentEvent[] | null> {
+export async function repairHostResources(cluster: LocalCluster, journal: Journal): Promise<readonly RegentEvent[] | null> {
   try {
     return await withLock(cluster.name, 0, async () => {
       const missing = [...missingSharedFolders(), ...(await missingInNetwork(cluster)), ...missingMounts(cluster)];
@@ -73,7 +68,7 @@ export async function repairHostResources(
       }
       const opened = missing.length > 0 ? await createNetwork(cluster, journal, false) : await ensureFirewallOpen(cluster, journal, false);
       if (missing.length > 0) await createAgentFolders(cluster, journal);
-      const remounted = await shareOf(cluster).remount(servicesFolder(cluster), suspects);
+      const remounted = await shareOf(cluster).remount();
       missing.push(...(await mountNotebookDir(cluster)).map((path) => `the mount ${path}`));
       return [
         ...missing.map((resource) => createEvent('host.resource_restored', { resource })),

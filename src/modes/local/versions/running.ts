@@ -7,6 +7,8 @@ import { cacheDirectory } from '../../../host/image/image.ts';
 import { isBootServiceInstalled } from '../lifecycle/boot-service.ts';
 import { clusterPids } from '../host/cgroups.ts';
 import { readDescription } from '../description.ts';
+import { findShare } from '../share/choice.ts';
+import { cephRootName } from '../../../storage/ceph/programs.ts';
 import { launcherOf } from '../../../host/versions/contents.ts';
 import { versions } from './store.ts';
 import { commandVersion, isCommandInCopy } from '../../../host/versions/manifest.ts';
@@ -29,5 +31,6 @@ export function requireSameVersion(name: string): void {
 export async function addCommandVersion(name: string): Promise<void> {
   const id = commandVersion();
   await versions.add(name, id, { root: installationRoot, node: process.execPath, etcdFolder: join(cacheDirectory(), 'bin') });
+  if (findShare(name)?.ownShare === 'ceph') await versions.addCached(id, join(cacheDirectory(), cephRootName()));
   if (isBootServiceInstalled(name) && !isCommandInCopy()) await versions.sync(id);
 }

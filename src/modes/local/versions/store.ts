@@ -8,7 +8,7 @@
  * Pins are outside the state folders, because the disk of a stopped cluster may be unmounted. Every change holds one lock.
  */
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { MachineError, errorMessageOf } from '../../../domain/errors.ts';
 import { formats } from '../../../domain/formats.ts';
 import { command } from '../../../util/process.ts';
@@ -56,6 +56,21 @@ export class VersionStore {
       if (installation.root !== this.path(id) && !this.#isIntact(id)) this.#create(id, installation);
       addPage(installation, this.path(id));
       writeFileSync(this.path(`${name}@${id}`), '');
+    });
+  }
+
+  /** Adds a folder of the cache to a pinned copy that lacks it. Nothing edits such a folder, so they can share its files. */
+  addCached(id: string, folder: string): Promise<void> {
+    return this.#locked(async () => {
+      const [partial, target] = [this.path('.partial'), join(this.path(id), '.cache', basename(folder))];
+      if (existsSync(target)) return;
+      const copy = (method: string): Promise<string> => {
+        this.#remove('.partial');
+        return command('cp', ['--archive', method, folder, partial], { timeoutMs: lockWaitMs });
+      };
+      await copy('--link').catch(() => copy('--reflink=auto'));
+      await command('sync', ['--file-system', partial], { timeoutMs: lockWaitMs });
+      renameSync(partial, target);
     });
   }
 
@@ -119,7 +134,7 @@ export class VersionStore {
     rmSync(trash, { recursive: true, force: true });
   }
 
-  #locked(work: () => void): Promise<void> {
+  #locked(work: () => void | Promise<void>): Promise<void> {
     return withLock('the installed versions', lockWaitMs, () => Promise.resolve(work()), this.#lockFolder);
   }
 }

@@ -11,8 +11,6 @@ export interface ChaosCluster extends Required<Omit<ClusterView, 'quickProbeTime
   /** Key-value access to the cluster etcd. */
   readonly registers: EtcdRegisters;
   readonly parts: Components;
-  /** The time for which the share's cache may hide a change from another agent. Default: none. */
-  readonly staleMs?: number;
   /** Hostnames of the Mesos agents that are connected to the leading master. */
   agents(): Promise<readonly string[]>;
   /** Disconnects a part of the cluster. Resolves to a function that restores the network. */

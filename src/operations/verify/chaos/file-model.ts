@@ -1,7 +1,6 @@
 /**
  * Checks a history of file operations against the share's consistency guarantee: a read returns the last acknowledged content, or that of
  * a concurrent change. An unacknowledged change may take effect at any later time or never, and partially unless it is atomic.
- * With a cache, another client's rename, replacement or deletion counts as concurrent for a limited time.
  */
 
 /** `null` if the file does not exist. */
@@ -59,33 +58,21 @@ type Step = ChangeCall & { readonly before: Files; readonly after: Files };
 /**
  * @param changes sequential changes to an initially empty directory; only the last may be unacknowledged
  * @param reads may overlap the changes and each other
- * @param staleMs how long a cache may hide a change of a name. The next change must wait that long.
  */
-export function checkDirectory(changes: readonly ChangeCall[], reads: readonly ReadCall[], staleMs = 0): readonly Violation[] {
+export function checkDirectory(changes: readonly ChangeCall[], reads: readonly ReadCall[]): readonly Violation[] {
   const steps: Step[] = [];
   for (const call of changes) {
     const before = steps.at(-1)?.after ?? new Map<string, Content>();
     steps.push({ ...call, before, after: applyChange(before, call.change) });
   }
-  const violations = reads.flatMap((read) => checkRead(steps, read, oldestCachedMs(read, reads, staleMs)));
-  return [...violations, ...checkInterruptedRename(steps.at(-1), reads, staleMs)];
+  const violations = reads.flatMap((read) => checkRead(steps, read));
+  return [...violations, ...checkInterruptedRename(steps.at(-1), reads)];
 }
 
-export const changesName = ({ kind }: Change): boolean => kind === 'replace' || kind === 'rename' || kind === 'delete';
-
-/** The time of the oldest answer that the reader may have cached. A lookup that waits for a failing brick is cached from its end. */
-function oldestCachedMs({ client, file, startMs }: ReadCall, reads: readonly ReadCall[], staleMs: number): number {
-  if (staleMs === 0) return startMs;
-  const limitMs = startMs - staleMs;
-  const delayed = reads.filter((other) => other.client === client && other.file === file && other.endMs - other.startMs > staleMs);
-  return Math.min(limitMs, ...delayed.filter(({ endMs }) => endMs > limitMs).map((other) => other.startMs));
-}
-
-function checkRead(steps: readonly Step[], read: ReadCall, cachedMs: number): readonly Violation[] {
+function checkRead(steps: readonly Step[], read: ReadCall): readonly Violation[] {
   const { file, content } = read;
   const started = steps.filter(({ startMs }) => startMs <= read.endMs);
-  const isVisible = ({ client, change, isAcknowledged, endMs }: Step): boolean =>
-    isAcknowledged && endMs < (client !== read.client && changesName(change) ? cachedMs : read.startMs);
+  const isVisible = ({ isAcknowledged, endMs }: Step): boolean => isAcknowledged && endMs < read.startMs;
   const firstHidden = started.findIndex((step) => !isVisible(step));
   const completed = firstHidden === -1 ? started : started.slice(0, firstHidden);
   const concurrent = started.slice(completed.length);
@@ -125,10 +112,10 @@ function explains(step: Step, { file, content, startMs }: ReadCall, concurrent: 
 }
 
 /** Whether or not the rename happened, the content must remain under one of the two names. */
-function checkInterruptedRename(step: Step | undefined, reads: readonly ReadCall[], staleMs: number): readonly Violation[] {
+function checkInterruptedRename(step: Step | undefined, reads: readonly ReadCall[]): readonly Violation[] {
   if (step === undefined || step.isAcknowledged || step.change.kind !== 'rename') return [];
   const { file, to } = step.change;
-  const lastReads = [file, to].map((name) => reads.findLast((read) => read.file === name && read.startMs > step.endMs + staleMs));
+  const lastReads = [file, to].map((name) => reads.findLast((read) => read.file === name && read.startMs > step.endMs));
   const isLost = lastReads.every((read) => read !== undefined && read.content !== contentOf(step.before, file));
   return isLost ? [{ kind: 'lost', detail: `an interrupted rename left the content in neither ${file} nor ${to}` }] : [];
 }

@@ -10,7 +10,6 @@ import { succeeds } from '../../../util/attempt.ts';
 import { notebookFolder, type ContainerClient, type FileClient, type JupyterFileClient } from './file-clients.ts';
 import {
   applyChange,
-  changesName,
   checkCounter,
   checkDirectory,
   contentOf,
@@ -43,8 +42,6 @@ export interface FileContext {
   readonly containers: () => readonly ContainerClient[];
   readonly jupyter: JupyterFileClient;
   readonly random: () => number;
-  /** How long a cache may hide another client's change of a name. */
-  readonly staleMs: number;
 }
 
 export class FileWorkload implements Workload {
@@ -84,9 +81,7 @@ export class FileWorkload implements Workload {
     const reads = this.#directories.flatMap((directory) => directory.reads).length;
     const increments = this.#increments.filter(({ value }) => value !== null).length;
     const violations = [
-      ...this.#directories.flatMap((directory) =>
-        describe(directory.path, checkDirectory(directory.changes, directory.reads, this.#context.staleMs)),
-      ),
+      ...this.#directories.flatMap((directory) => describe(directory.path, checkDirectory(directory.changes, directory.reads))),
       ...describe(`${this.#root}/${counterFile}`, checkCounter(this.#increments)),
     ];
     const all = [...failures, ...new Set(violations)];
@@ -163,8 +158,6 @@ export class FileWorkload implements Workload {
     const isAcknowledged = await succeeds(client.change(directory.path, change));
     directory.changes.push({ client: client.name, change, startMs, endMs: performance.now(), isAcknowledged });
     directory.files = applyChange(directory.files, change);
-    // A change through a cached name could reach the file that had this name before.
-    if (changesName(change)) await delay(this.#context.staleMs);
   }
 
   #possibleChanges(files: Files): readonly Change[] {

@@ -16,7 +16,7 @@ import { endpointOf, faults, observeRoles, type InjectedFault, type Fault, type 
 import { containerClient, jupyterClient, type ContainerClient } from './file-clients.ts';
 import { FileWorkload } from './file-workload.ts';
 import { requireHealthy, failuresOf } from './round.ts';
-import { killBrick, killStorageClient } from './storage-faults.ts';
+import { killReplica, killStorageClient } from './storage-faults.ts';
 import { awaitSuccesses, etcdWorkload, jupyterWorkload, shareWorkload, type Workload, type WorkloadContext } from './workloads.ts';
 
 const named = (...names: readonly FaultName[]): readonly Fault[] => names.map((name) => faults[name]);
@@ -24,7 +24,7 @@ const named = (...names: readonly FaultName[]): readonly Fault[] => names.map((n
 /** Faults that kill or isolate an etcd member. */
 const memberFaults = named('kill-follower', 'kill-leader', 'kill-process', 'exhaust-memory', 'partition', 'lose-agent');
 /** Faults that leave all etcd members running. */
-const otherFaults = [...named('move-leader', 'kill-daemon', 'kill-agent', 'kill-master'), killBrick, killStorageClient];
+const otherFaults = [...named('move-leader', 'kill-daemon', 'kill-agent', 'kill-master'), killReplica, killStorageClient];
 
 const maxPauseMs = 6_000;
 const effectTimeoutMs = 15_000;
@@ -152,7 +152,7 @@ export async function awaitOutcome(aftermath: Aftermath): Promise<Pick<MixResult
 
 function fileWorkload({ cluster, containers, random }: WorkloadContext): Workload {
   const clients = (): readonly ContainerClient[] => containers().map((container) => containerClient(cluster, container));
-  return new FileWorkload({ containers: clients, jupyter: jupyterClient(cluster), random, staleMs: cluster.staleMs ?? 0 });
+  return new FileWorkload({ containers: clients, jupyter: jupyterClient(cluster), random });
 }
 
 /** Lists the containers again, or returns the previous list if that fails, as it does while no Mesos master responds. */

@@ -2,8 +2,6 @@
 import { RegentError } from '../../../domain/errors.ts';
 import type { InjectedFault, Fault, FaultContext } from './faults.ts';
 
-const minReplicasForQuorum = 3;
-
 type Processes = readonly { readonly role: string; readonly pid?: number | null }[];
 
 async function killOne({ cluster, pick }: FaultContext, list: () => Promise<Processes>, description: string): Promise<InjectedFault> {
@@ -25,15 +23,13 @@ async function killOne({ cluster, pick }: FaultContext, list: () => Promise<Proc
   };
 }
 
-export const killBrick: Fault = {
+export const killReplica: Fault = {
   changesLeader: false,
   async inject(context) {
-    const bricks = await context.cluster.parts.states('brick');
-    if (bricks.length === 0) throw new RegentError('REGENT_CHAOS', 'the share is a single folder, so it has no brick to kill');
-    // Without a quorum, killing bricks in turn could split-brain the user's own files.
-    if (bricks.length < minReplicasForQuorum) throw new RegentError('REGENT_CHAOS', 'the shared storage has no replica to spare');
-    if (bricks.some(({ state }) => state !== 'online')) throw new RegentError('REGENT_BUSY', 'a brick is still offline');
-    return killOne(context, () => context.cluster.parts.states('brick'), 'storage replica');
+    const replicas = await context.cluster.parts.states('replica');
+    if (replicas.length === 0) throw new RegentError('REGENT_CHAOS', 'the share is a single folder, so it has no replica to kill');
+    if (replicas.some(({ state }) => state !== 'online')) throw new RegentError('REGENT_BUSY', 'a replica is still offline');
+    return killOne(context, () => context.cluster.parts.states('replica'), 'storage replica');
   },
 };
 

@@ -34,7 +34,7 @@ export interface WorkloadContext {
 const etcdClients = 4;
 const pauseMs = { etcd: 20, jupyter: 200, share: 500 } as const;
 const saveTimeoutMs = 10_000;
-/** A brick may still be healing, which makes the first access to each file slow. */
+/** A storage replica may still be recovering, which makes the first access to each file slow. */
 const finalCheck = { timeoutMs: 120_000 };
 const writeTimeoutMs = 8_000;
 
