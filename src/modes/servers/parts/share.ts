@@ -12,7 +12,7 @@ import { hasOwnStorage, shareMount, siteShare, storageOn } from './host-storage.
 import { highPriority, script, seeLog } from './support.ts';
 import { succeeds } from '../../../util/attempt.ts';
 
-export const isMounted = (path: string): boolean => readFileSync('/proc/self/mountinfo', 'utf8').includes(` ${path} `);
+const isMounted = (path: string): boolean => readFileSync('/proc/self/mountinfo', 'utf8').includes(` ${path} `);
 
 function mountProblem(placement: Placement): string | null {
   const { deployment, paths } = placement;

@@ -58,7 +58,9 @@ export const storage: Part = {
     if (!isControlHost(host)) return;
     // Mounts the replica's disk, as its units would later.
     await run('systemd-run', ['--quiet', '--collect', '--service-type=oneshot', `--property=RequiresMountsFor=${cephData(paths)}`, 'true']);
-    await storageOn(context).create(async (unit) => void (await run('systemctl', ['start', unitName(deployment.name, unit)])), report);
+    await storageOn(context).create(async (unit) => {
+      await run('systemctl', ['start', unitName(deployment.name, unit)]);
+    }, report);
   },
   configure: (context) => storageOn(context).configure(context.report),
   health: (context) => storageOn(context).problem(),

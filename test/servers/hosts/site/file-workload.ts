@@ -19,7 +19,6 @@ export async function checkFilesDuring(cluster: DeployedCluster, client: Jupyter
         .map(({ name, host }) => commandClient(name, '.', (command, timeoutMs) => host.run([...asUser, ...command], { timeoutMs }))),
     jupyter: contentsClient((method, path, body) => client.request(method, path, body)),
     random: Math.random,
-    staleMs: 0,
   });
   await work().catch(async (error: unknown) => {
     await workload.stop();
