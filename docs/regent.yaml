@@ -185,13 +185,13 @@ mesos-roles: ["*"]
 # (release-vX.Y.Z.tgz, or a folder with calico and calico-felix or calico-node)
 #calico-bin: PATH
 
-# a folder that holds the share as `share`, or with `up` also `replicated` for the servers' engine (default: a folder in a local cluster's state, GlusterFS on servers); with `run`, an agent's attribute `storage` overrides it
+# a folder that holds the share as `share`, or with `up` also `replicated` for the servers' engine (default: a folder in a local cluster's state, CephFS on servers); with `run`, an agent's attribute `storage` overrides it
 # (replicated, or a path that starts with /, ./ or ../)
 #storage: PATH
 
-# how GlusterFS caches file names (default: 1s for a new deployment, off for a new local cluster, otherwise unchanged)
-# (off or 1s)
-#share-cache: KIND
+# the disk space that each of CephFS' three replicas takes; it can only grow (default: a fifth of the free space, from 4G to 100G)
+# (4096 to 1073741824 MiB, such as 512 or 2G)
+#storage-size: MIB
 
 # etcd's heartbeat interval, in milliseconds; auto: a tenth of election-ms if that is set, else 90 to 100
 # (auto, or 5 to 5000 ms, such as 500 or 2s)
