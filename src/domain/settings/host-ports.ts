@@ -3,7 +3,7 @@ import { resolverPort } from '../egress/routes.ts';
 import { hostName, hostPortsOf } from '../egress/rules.ts';
 import { UsageError } from '../errors.ts';
 import { metricsPorts } from '../monitoring/metrics-ports.ts';
-import { daemonPorts, keeperPort, monitorPort } from '../storage/ports.ts';
+import { daemonPorts, keeperPort, monitorPort } from '../../domain/storage/ports.ts';
 import type { Settings } from './table.ts';
 
 export type Listeners = Pick<Settings, 'listen' | 'inspect' | 'apiListen' | 'metrics' | 'standbys'>;
