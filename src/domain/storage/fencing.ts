@@ -19,6 +19,7 @@ export interface Exclusion {
   readonly peer: string;
 }
 
+/** During an upgrade, a keeper reads the reports of another release. */
 export interface KeeperReport {
   /** The hosts that this one has not reached for `lostRounds`. */
   readonly unreached: readonly string[];

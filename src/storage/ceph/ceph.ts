@@ -1,5 +1,6 @@
 /** CephFS with three replicas. Each has a monitor, a store and a metadata server, and every host has a client and a keeper. */
 import { join } from 'node:path';
+import { shellQuote } from '../../util/shell.ts';
 import type { Storage, StorageService } from '../storage.ts';
 import { configOf, tuning } from './config.ts';
 import { createFileSystem, createMonitor, createStore } from './create.ts';
@@ -10,17 +11,23 @@ import { keyringOf, type CephKeys } from './keys.ts';
 /** The mode also runs `bin/keep-storage.ts` on `hostFile(host)`. The share is mounted only once that keeper runs. */
 export function cephStorage(host: CephHost, keys: CephKeys): Storage {
   const { self, storeMib, folders } = host;
+  const serve = join(folders.programs, 'serve.sh');
+  const options = (id: string): readonly string[] => [`--conf=${configFile(host)}`, `--id=${id}`];
   const service = (kind: ServiceKind, description: string, id: string, ...args: readonly string[]): StorageService => ({
-    name: kind === 'client' ? 'share' : `ceph-${kind}`,
+    name: `ceph-${kind}`,
     description,
-    command: [join(folders.programs, 'serve.sh'), folders.run, kind, ...args, `--conf=${configFile(host)}`, `--id=${id}`],
+    command: [serve, folders.run, kind, ...args, ...options(id)],
     restartOn: [tuning],
   });
+  // A restart invalidates open files, so the client gets a new root or configuration only with its next mount.
+  const mountScript = join(folders.config, 'mount.sh');
+  const mountCommand = [serve, folders.run, 'client', folders.share, ...options('share')];
   const hasReplica = self.replica !== null;
   return {
     files: [
       { path: configFile(host), content: configOf(host) },
       { path: keyringFile(host), content: keyringOf(host, keys) },
+      { path: mountScript, content: `exec ${mountCommand.map(shellQuote).join(' ')}\n` },
       { path: hostFile(host), content: `${JSON.stringify(host)}\n` },
     ],
     servers: hasReplica
@@ -30,7 +37,7 @@ export function cephStorage(host: CephHost, keys: CephKeys): Storage {
           service('mds', 'Ceph metadata server', daemonName(self)),
         ]
       : [],
-    mount: service('client', 'Shared storage', 'share', folders.share),
+    mount: { name: 'share', description: 'Shared storage', command: ['/bin/sh', mountScript], restartOn: [] },
     async create(start, report) {
       if (!hasReplica) return;
       await createMonitor(host);

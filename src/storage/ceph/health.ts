@@ -38,7 +38,11 @@ export async function readReplica(host: CephHost): Promise<Replica> {
   const stateOf = async (kind: 'mon' | 'osd' | 'mds', prefix: string): Promise<string | undefined> =>
     (await askProgram<{ readonly state: string }>(host, kind, { prefix }, signal))?.state;
   try {
-    const [monitor, store, metadata] = await Promise.all([stateOf('mon', 'mon_status'), stateOf('osd', 'status'), stateOf('mds', 'status')]);
+    const [monitor, store, metadata] = await Promise.all([
+      stateOf('mon', 'mon_status'),
+      stateOf('osd', 'status'),
+      stateOf('mds', 'status'),
+    ]);
     const groups: (PlacementGroup | null)[] = [];
     // A store answers only for the groups that it coordinates.
     for (const query of groupQueries) groups.push(await askProgram<PlacementGroup>(host, 'osd', query, signal));
@@ -61,13 +65,15 @@ export async function clusterProblem(host: CephHost, leaving?: string): Promise<
   for (const member of staying) {
     if (!quorum.includes(daemonName(member))) return `the monitor on ${member.name} is not in the quorum`;
     if (!osds.some(({ osd, up }) => osd === member.replica && up === 1)) return `the store on ${member.name} is offline`;
-    if (![...servers, ...standbys].some(({ name }) => name === daemonName(member))) return `the metadata server on ${member.name} is offline`;
+    if (![...servers, ...standbys].some(({ name }) => name === daemonName(member)))
+      return `the metadata server on ${member.name} is offline`;
   }
   if (!servers.some(({ state }) => state === 'up:active')) return 'no metadata server is active yet';
 
   const groups = await askCluster<readonly PlacementGroup[]>(host, groupQueries);
   const isComplete = (group: PlacementGroup): boolean =>
-    isClean(group) || (leaving !== undefined && staying.every(({ replica }) => group.info.stats.avail_no_missing.includes(String(replica))));
+    isClean(group) ||
+    (leaving !== undefined && staying.every(({ replica }) => group.info.stats.avail_no_missing.includes(String(replica))));
   const backlog = backlogOf(groups.filter((group) => !isComplete(group)));
   return backlog === 0 ? null : { message: `the storage is recovering (objects that lack a copy: ${backlog})`, backlog };
 }

@@ -152,7 +152,9 @@ deployedTest('all hosts write in one folder during each kind of fault, and no re
   await cluster.redundant();
 });
 
-test('a full store fails saves until files are deleted, or it grows', slow, (t) => cluster.withJournals(checkFullStore(cluster, client, t)));
+test('a full store fails saves until files are deleted, or it grows', slow, (t) =>
+  cluster.withJournals(checkFullStore(cluster, client, t)),
+);
 
 test('an emptied replica and a replaced host get every file', slow, () => cluster.withJournals(checkReplicasAreRefilled(cluster, client)));
 

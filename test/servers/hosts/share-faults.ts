@@ -27,7 +27,7 @@ interface Result {
   readonly saved: Readonly<Record<string, number>>;
 }
 
-export class ShareWriters implements Disposable {
+class ShareWriters implements Disposable {
   readonly #cluster: DeployedCluster;
   readonly #folder: string;
   readonly #results: Result[] = [];
@@ -61,7 +61,10 @@ export class ShareWriters implements Disposable {
       const { storage } = hostPaths(this.#cluster.name);
       const python = ['python3', '-I', '-c', writer, this.#folder.replace(storage, '/mnt'), server.name, ...names];
       const child = server.host.spawn(['unshare', '--mount', '--propagation=slave', 'sh', '-c', asNotebook, storage, ...python]);
-      this.#running.set(server, child.on('exit', () => this.#running.delete(server)));
+      this.#running.set(
+        server,
+        child.on('exit', () => this.#running.delete(server)),
+      );
       child.stdin.on('error', () => undefined);
       createInterface({ input: child.stdout }).on('line', (line) => this.#results.push(JSON.parse(line) as Result));
     }
@@ -87,9 +90,21 @@ for row in database.execute("select * from updates"): print(*row)'`;
     for (const output of await this.#cluster.site.onAll(readBack)) {
       const lines = new Set(output.split('\n'));
       assert.ok(lines.has('ok'), 'the database is intact');
-      assert.deepEqual(commits?.filter(({ number, token }) => !lines.has(`${number} ${token}`)), [], 'lost updates');
-      assert.deepEqual(appends?.filter(({ token }) => !lines.has(token)), [], 'lost appends');
-      assert.deepEqual(deletions?.filter(({ token }) => lines.has(token)), [], 'deleted files that are back');
+      assert.deepEqual(
+        commits?.filter(({ number, token }) => !lines.has(`${number} ${token}`)),
+        [],
+        'lost updates',
+      );
+      assert.deepEqual(
+        appends?.filter(({ token }) => !lines.has(token)),
+        [],
+        'lost appends',
+      );
+      assert.deepEqual(
+        deletions?.filter(({ token }) => lines.has(token)),
+        [],
+        'deleted files that are back',
+      );
     }
     assert.equal(new Set(commits?.map(({ number }) => number)).size, commits?.length, 'each commit has read the one before it');
     const isStale = ({ saved, beganMs }: Result): boolean =>
@@ -98,7 +113,9 @@ for row in database.execute("select * from updates"): print(*row)'`;
     const errors = this.#results.filter(({ error }) => error !== undefined);
     const kinds = Map.groupBy(errors, ({ error = '' }) => error.replace(/: '.*/, ''));
     t.diagnostic(`${commits?.length} commits, ${appends?.length} appends, ${deletions?.length} deletions, ${saves?.length} saves`);
-    t.diagnostic(`${this.#succeeded('read').length} reads; errors: ${[...kinds].map(([kind, { length }]) => `${length} x ${kind}`).join('; ')}`);
+    t.diagnostic(
+      `${this.#succeeded('read').length} reads; errors: ${[...kinds].map(([kind, { length }]) => `${length} x ${kind}`).join('; ')}`,
+    );
     const isDenial = (kind: string): boolean => /FileNotFound|ValueError|no such table|malformed/.test(kind);
     assert.deepEqual([...kinds.keys()].filter(isDenial), [], 'a file seemed to be missing or damaged');
   }
@@ -164,7 +181,9 @@ export async function checkShareUnderFaults(
     await writers.awaitSaves(servers);
     await cluster.storageHealed();
     const times = [sinceMs - struckMs, pauseMs, Date.now() - endedMs];
-    t.diagnostic(`${fault} of ${victim.name}: struck in ${times[0]} ms, saved ${times[1]} ms later, redundant ${times[2]} ms after its end`);
+    t.diagnostic(
+      `${fault} of ${victim.name}: struck in ${times[0]} ms, saved ${times[1]} ms later, redundant ${times[2]} ms after its end`,
+    );
   }
   await writers.check(t);
 }

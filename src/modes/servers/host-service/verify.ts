@@ -64,7 +64,9 @@ export function verifyDeployment(placement: Placement): Promise<Verification> {
       isOverSsh: true,
       extraProbes: { C8: await probeGateways(deployment, survey) },
       notChecked: notChecked(deployment, inventories),
-      warnings: [...survey.hosts.flatMap((host) => hostProblems(host, survey)), ...spaceProblems(survey)].map(({ message, fix }) => `${message}. ${fix}`),
+      warnings: [...survey.hosts.flatMap((host) => hostProblems(host, survey)), ...spaceProblems(survey)].map(
+        ({ message, fix }) => `${message}. ${fix}`,
+      ),
     });
   });
 }

@@ -16,12 +16,22 @@ export const shareMount = ({ storage }: HostPaths): string => join(storage, 'sha
 export const cephData = ({ data }: HostPaths): string => join(data, 'ceph');
 export const cephSecret = (key: string): string => `ceph/${key}`;
 
-const memberOf = ({ name, meshAddress, seat }: Host): CephMember => ({ name, address: meshAddress, replica: seat === null ? null : seat - 1 });
+const memberOf = ({ name, meshAddress, seat }: Host): CephMember => ({
+  name,
+  address: meshAddress,
+  replica: seat === null ? null : seat - 1,
+});
 
 export function cephHostOf({ deployment: { id, hosts, ceph }, host, paths }: Placement): CephHost | null {
   if (ceph === undefined) return null;
   const folders = { config: join(paths.config, 'ceph'), data: cephData(paths), run: join(paths.run, 'ceph'), share: shareMount(paths) };
-  return { id, self: memberOf(host), members: hosts.map(memberOf), storeMib: ceph.storeMib, folders: { ...folders, programs: ceph.folder } };
+  return {
+    id,
+    self: memberOf(host),
+    members: hosts.map(memberOf),
+    storeMib: ceph.storeMib,
+    folders: { ...folders, programs: ceph.folder },
+  };
 }
 
 /** Only `files` and `create` need the secrets. */

@@ -1,7 +1,7 @@
 /** CephFS, with a replica on each control host and a keeper on every host. The part `share` mounts it. */
 import { globSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { regentProgram } from '../../../host/program.ts';
+import { lowMemoryFlags, regentProgram } from '../../../host/program.ts';
 import { hostFile, keeperPort, monitorPort, type CephHost } from '../../../storage/ceph/host.ts';
 import { createKeys } from '../../../storage/ceph/keys.ts';
 import { isControlHost } from '../deployment.ts';
@@ -18,7 +18,11 @@ export const storage: Part = {
   name: 'storage',
   runsOn: ({ deployment }) => deployment.ceph !== undefined,
   needs: ({ host }) => ({
-    ports: [keeperPort, ...(isControlHost(host) ? [monitorPort] : [])].map((port) => ({ port, protocol: 'tcp', address: host.meshAddress })),
+    ports: [keeperPort, ...(isControlHost(host) ? [monitorPort] : [])].map((port) => ({
+      port,
+      protocol: 'tcp',
+      address: host.meshAddress,
+    })),
     prerequisites: [{ anyOf: ['/dev/fuse'], message: 'the kernel has no FUSE, which CephFS needs', fix: 'Run `modprobe fuse`.' }],
   }),
   createSecrets: ({ ceph }) => Object.fromEntries(Object.entries(ceph ? createKeys() : {}).map(([name, key]) => [cephSecret(name), key])),
@@ -31,7 +35,7 @@ export const storage: Part = {
     const common = { CPUWeight: highPriority.CPUWeight, OOMScoreAdjust: -900, LimitNOFILE: 65_536 };
     const keeper = serviceFile({
       description: `Storage keeper of ${name}`,
-      program: regentProgram(paths.runtime, 'keep-storage.ts', [hostFile(hostOf(context)), name]),
+      program: regentProgram(paths.runtime, 'keep-storage.ts', [hostFile(hostOf(context)), name], lowMemoryFlags),
       after: networkUnits(name),
       service: common,
     });
@@ -49,7 +53,10 @@ export const storage: Part = {
     }));
     return {
       files,
-      units: [...units, { name: unitName(name, 'storage-keeper'), text: keeper, restartOn: [deployment.version, hostFile(hostOf(context))] }],
+      units: [
+        ...units,
+        { name: unitName(name, 'storage-keeper'), text: keeper, restartOn: [deployment.version, hostFile(hostOf(context))] },
+      ],
     };
   },
 

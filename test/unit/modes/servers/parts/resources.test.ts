@@ -48,9 +48,9 @@ test('a larger store restarts the stores, and leaves the share mounted', () => {
   assert.deepEqual(restartedBy({ ceph: { ...ceph, storeMib: 8_192 }, values: { 'storage-size': '8192' } }), ['ceph-osd', 'storage-keeper']);
 });
 
-test('a new build of Ceph restarts all of its programs', () => {
+test('a new build of Ceph restarts its servers, and leaves the share mounted', () => {
   const restarted = restartedBy({ ceph: { ...ceph, folder: '/opt/regent-lab/engines/ceph-2' } });
-  assert.deepEqual(restarted, ['ceph-mon', 'ceph-osd', 'ceph-mds', 'storage-keeper', 'share']);
+  assert.deepEqual(restarted, ['ceph-mon', 'ceph-osd', 'ceph-mds', 'storage-keeper']);
 });
 
 test('an OOM kill of restic does not stop the daemon that started it', () => {
