@@ -41,7 +41,7 @@ export async function prepareDaemon(settings: GivenSettings, config: unknown, is
 async function localMode(settings: GivenSettings): Promise<DaemonMode> {
   const { verification } = await import('../operations/verify/feature.ts');
   const { savedChanges } = await import('./local/apply/saved-changes.ts');
-  const { localReplicas } = await import('./local/share/replicas.ts');
+  const { localReplicas, storageMetrics } = await import('./local/share/replicas.ts');
   const { neighbourListeners } = await import('./local/network/neighbour-ports.ts');
   const { ownNetworks } = await import('./local/network/addresses.ts');
   const cluster = (await import('./local/description.ts')).readDescription(settings.name);
@@ -56,6 +56,7 @@ async function localMode(settings: GivenSettings): Promise<DaemonMode> {
     hiddenDestinations(cluster === null ? [] : ownNetworks(cluster)),
     savedChanges,
     statusReport(localReplicas),
+    storageMetrics,
     notifications(),
   ];
   features.push(loginKeyDelivery(loginKeyPath(settings.name), 0o600));

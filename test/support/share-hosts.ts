@@ -2,11 +2,10 @@
 import { spawn } from 'node:child_process';
 import type { ShareHost } from '../../src/modes/servers/share-test/probe.ts';
 
-/** @param enter the options of `nsenter` for the namespaces that have the folders */
-export function hostsWith(share: string, folders: readonly string[], enter: readonly string[] = []): readonly ShareHost[] {
-  const bind = ['unshare', '--mount', 'sh', '-ec', '[ "$1" = "$0" ] || mount --no-mtab --bind "$1" "$0"; shift; exec "$@"', share];
+export function hostsWith(share: string, folders: readonly string[]): readonly ShareHost[] {
+  const bind = ['--mount', 'sh', '-ec', '[ "$1" = "$0" ] || mount --no-mtab --bind "$1" "$0"; shift; exec "$@"', share];
   return folders.map((folder, position) => ({
     label: `host${position + 1}`,
-    spawn: (argv) => spawn('nsenter', [...enter, ...bind, folder, ...argv]),
+    spawn: (argv) => spawn('unshare', [...bind, folder, ...argv]),
   }));
 }

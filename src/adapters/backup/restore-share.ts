@@ -31,8 +31,6 @@ export function requireEmptyShare(share: string, backupId: string): void {
 }
 
 export interface ShareOptions {
-  /** Local folders that store the share: syncing a GlusterFS mount does not flush them. */
-  readonly bricks?: readonly string[];
   /** False if they are restored elsewhere. */
   readonly hasNotebooks?: boolean;
   /** Changes the extracted files, once, while only root can reach them. */
@@ -44,7 +42,7 @@ export async function restoreShare(
   share: string,
   backupId: string,
   archive: () => AsyncIterable<Buffer>,
-  { bricks = [], hasNotebooks = true, adapt }: ShareOptions = {},
+  { hasNotebooks = true, adapt }: ShareOptions = {},
 ): Promise<readonly string[]> {
   let warnings: readonly string[] = [];
   requireEmptyShare(share, backupId);
@@ -55,7 +53,7 @@ export async function restoreShare(
     mkdirSync(incoming, { recursive: true, mode: 0o700 });
     ({ warnings } = await extract(archive(), incoming, hasNotebooks ? [] : ['--anchored', `--exclude=${notebooksMember}`]));
     await adapt?.(incoming);
-    await run('sync', ['--file-system', incoming, ...bricks]);
+    await run('sync', ['--file-system', incoming]);
     renameSync(incoming, verified);
   }
   if (!lstatSync(join(verified, ownFolder)).isDirectory())
@@ -64,7 +62,7 @@ export async function restoreShare(
   moveEntries(join(verified, ownFolder), join(share, ownFolder));
   // This copies the owner, mode and attributes of the top folder.
   await extract(pack(verified, ['--no-recursion', '.']), share, []);
-  await run('sync', ['--file-system', share, ...bricks]);
+  await run('sync', ['--file-system', share]);
   return warnings;
 }
 

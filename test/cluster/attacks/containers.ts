@@ -15,6 +15,7 @@ import { hierarchies } from '../../../src/modes/local/host/cgroups.ts';
 import { servicesFolder } from '../../../src/modes/local/description.ts';
 import { createDiskCheck } from '../../../src/modes/local/upkeep/disk-guard.ts';
 import { mesosGroup } from '../../../src/modes/local/control-plane/mesos.ts';
+import { cephRecordFile, replicaFolder } from '../../../src/modes/local/share/ceph/record.ts';
 import { shareOf } from '../../../src/modes/local/share/share.ts';
 import { until } from '../../support/deadline.ts';
 import {
@@ -37,12 +38,6 @@ const firstAgent = () => {
   return agent;
 };
 
-/** The folder, or the first brick, that stores the files. */
-function storedShare(): string {
-  const { folder, bricks } = shareOf(attackedCluster());
-  return folder ?? bricks[0] ?? assert.fail('the share is nowhere');
-}
-
 async function isReplaced(id: string): Promise<boolean> {
   const { whole, containers } = await status();
   return whole && !containers.some(({ containerId }) => containerId === id);
@@ -60,7 +55,7 @@ export function containerAttacks(): void {
     test('a setuid program and a device on the share make no user root', async () => {
       const { share } = agentFolders(attackedCluster(), firstAgent());
       const id = await leader();
-      // A container's root can create a setuid file, and a GlusterFS client also a device. The program must run on the host too.
+      // A container's root can create a setuid file, and a client of the share also a device. The program must run on the host too.
       assert.equal((await inside(id, 'touch /shared/become && chmod 4755 /shared/become', '0')).status, 0);
       await asRoot(
         `cp /usr/bin/id ${share}/become && chmod 4755 ${share}/become && mknod ${share}/memory c 1 5 && chmod 666 ${share}/memory`,
@@ -68,9 +63,10 @@ export function containerAttacks(): void {
       const other = mkdtempSync(join(tmpdir(), 'regent-attack-'));
       try {
         assert.doesNotMatch((await inside(id, '/shared/become')).out, /euid=0/);
-        // Only root may enter the parent folders of the share and the bricks.
+        // Only root may enter the parent folders of the share.
         assert.notEqual((await asNobody(`${share}/become`)).status, 0);
-        assert.notEqual((await asNobody(`${storedShare()}/become`)).status, 0);
+        const { folder } = shareOf(attackedCluster());
+        if (folder !== null) assert.notEqual((await asNobody(`${folder}/become`)).status, 0);
         // If the share is reachable by another path, its mount options still protect it.
         await asRoot(`chmod 755 ${other} && mount --bind ${share} ${other}`);
         const tryBoth = `${other}/become; head -c 1 ${other}/memory | wc -c`;
@@ -195,26 +191,13 @@ print(len(made))`;
       assert.ok(Number.parseInt(quota ?? '', 10) > 0, String(quota));
     });
 
-    test("notebooks cannot use the reserve of the host's disk", async (t) => {
-      const cluster = attackedCluster();
-      if (shareOf(cluster).folder !== null) return t.skip('the journey fills the disk of a folder');
-      const gluster = (...args: readonly string[]): Promise<unknown> =>
-        asRoot(`${agentFolders(cluster, firstAgent()).enterGluster} gluster --mode=script volume ${args.join(' ')}`);
-      const { out } = await asRoot(`${agentFolders(cluster, firstAgent()).enterGluster} gluster volume get share storage.reserve`);
-      const reserve = /storage\.reserve +(\d+MB)/.exec(out)?.[1];
-      assert.ok(reserve !== undefined, out);
-      const id = await leader();
-      const write = async (): Promise<string> =>
-        (await inside(id, 'head -c 1000000 /dev/zero > /shared/notebooks/big; rm -f /shared/notebooks/big')).err;
-      assert.equal(await write(), '');
-      try {
-        // This reserve exceeds the free space.
-        await gluster('set', 'share', 'storage.reserve', '99%');
-        await until('writing is refused', async () => /No space left/.test(await write()), 30_000, 500);
-      } finally {
-        await gluster('set', 'share', 'storage.reserve', reserve);
+    test("the stores are allocated in full, so notebooks cannot fill the host's disk through the share", (t) => {
+      const { ownShare, stateDir } = attackedCluster();
+      if (ownShare !== 'ceph') return t.skip('the journey fills the disk of a folder');
+      for (const replica of [0, 1, 2]) {
+        const { size, blocks } = statSync(join(replicaFolder(stateDir, replica), 'osd/block'));
+        assert.ok(size >= 4 * 1024 ** 3 && blocks * 512 >= size, `${blocks} blocks for ${size} bytes`);
       }
-      await until('writing is possible again', async () => (await write()) === '', 30_000, 500);
     });
   });
 
@@ -273,7 +256,9 @@ print(len(made))`;
       const { share } = agentFolders(cluster, firstAgent());
       for (const path of [
         `${share}/notebooks/private.txt`,
-        `${storedShare()}/notebooks/private.txt`,
+        ...(cluster.ownShare === 'ceph'
+          ? [cephRecordFile(cluster.stateDir), join(replicaFolder(cluster.stateDir, 0), 'osd/size')]
+          : [`${shareOf(cluster).folder}/notebooks/private.txt`]),
         `${cluster.runDir}/rig.json`,
         `${cluster.logDir}/daemon/current`,
       ]) {

@@ -11,6 +11,7 @@ import { controlListeners } from '../../../src/modes/local/chaos/listeners.ts';
 import { loginFile } from '../../../src/modes/local/control-plane/infra-etcd-users.ts';
 import { withLock } from '../../../src/util/lock.ts';
 import { shellQuote } from '../../../src/util/shell.ts';
+import { monitorPort } from '../../../src/domain/storage/ports.ts';
 import { scheduleCleanup } from '../../support/cleanup.ts';
 import { until } from '../../support/deadline.ts';
 import { slow } from '../../support/tags.ts';
@@ -31,9 +32,9 @@ const answered = ({ out }: Result): readonly string[] =>
     .toSorted();
 
 /** A port of each agent that only Felix keeps closed. The Mesos containerizer needs the agent's own port open. */
-const guardedPort = (): number => (usesMesosContainerizer() ? 24_007 : 5_051);
+const guardedPort = (): number => (usesMesosContainerizer() ? monitorPort : 5_051);
 
-/** The listeners that give control of the host: GlusterFS' management and bricks, Mesos and the infra etcd. */
+/** The listeners that give control of the host: Ceph and its keepers, Mesos and the infra etcd. */
 async function controlPlane(): Promise<readonly string[]> {
   const cluster = attackedCluster();
   const own = [cluster.hostAddress, ...cluster.agents.map(({ address }) => address)];

@@ -87,7 +87,15 @@ const pool = '10.251.8.0/26';
 /** Every service that can have a standby has one, so that its failover is tested too. */
 async function runUp(port: number, ...more: readonly string[]): Promise<string> {
   const options = `--name ${name} --pool ${pool} --listen 0.0.0.0:${port} --insecure --standbys 1 --masters 3`;
-  const { exitCode, stdout, stderr } = await regent('up', ...options.split(' '), '--storage', 'replicated', ...more);
+  const { exitCode, stdout, stderr } = await regent(
+    'up',
+    ...options.split(' '),
+    '--storage',
+    'replicated',
+    '--storage-size',
+    '4G',
+    ...more,
+  );
   assert.equal(exitCode, 0, stderr);
   return stdout;
 }
@@ -260,8 +268,8 @@ describe('a cluster from an npm installation', () => {
   const parts = {
     dockerd: ['C1', 'C3'],
     'infra-etcd': ['C2', 'C8'],
-    'glusterd-agent1': ['C6'],
-    'bricks-agent1': ['C6'],
+    'ceph-osd-agent1': ['C6'],
+    'storage-keeper-agent1': ['C6'],
     'share-agent1': ['C6'],
     'felix-agent1': ['C2', 'C9'],
     gateway: ['C8'],

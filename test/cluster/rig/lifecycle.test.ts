@@ -6,6 +6,7 @@ import { fileTests } from './lifecycle/files.ts';
 import { firstOptions, secondOptions } from './lifecycle/options.ts';
 import { quorumTests } from './lifecycle/quorum.ts';
 import { settingsTests } from './lifecycle/settings.ts';
+import { storageRestartTests } from './lifecycle/storage-restarts.ts';
 import { removeCluster, topic } from './test-cluster.ts';
 
 describe('lifecycle', () => {
@@ -19,4 +20,6 @@ describe('lifecycle', () => {
   topic('down', secondOptions, downTests);
   topic('settings', secondOptions, settingsTests);
   topic('removal', secondOptions, removalTests);
+  // Last, because it grows the stores.
+  topic('replicas', firstOptions, storageRestartTests);
 });

@@ -254,7 +254,7 @@ describe("the upkeep of a local cluster's network", { concurrency: 1, skip: !can
     'nothing is restored while up or down holds the lock',
     withClusterLock(async () => {
       sh('ip', ['link', 'set', linkName(name, 'a2'), 'nomaster']);
-      assert.equal(await repairHostResources(cluster, journal, new Set()), null);
+      assert.equal(await repairHostResources(cluster, journal), null);
       assert.doesNotMatch(sh('ip', ['link', 'show', linkName(name, 'a2')]), /master/);
       await createNetwork(cluster, journal);
     }),

@@ -2,13 +2,12 @@
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, mkdirSync, readFileSync, renameSync, rmSync } from 'node:fs';
+import { existsSync, globSync, mkdirSync, readFileSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { after, before, test } from 'node:test';
 import { clusterPaths, readDescription, readFormerDescription, servicesFolder } from '../../../src/modes/local/description.ts';
 import { stopService } from '../../../src/modes/local/host/services.ts';
-import { brickStates } from '../../../src/modes/local/share/gluster/bricks.ts';
 import { command, tryCommand } from '../../../src/util/process.ts';
 import { prepareRelease } from '../../servers/hosts/releases.ts';
 import { until } from '../../support/deadline.ts';
@@ -55,8 +54,12 @@ before(async () => {
   // The first brick misses the last changes, so a copy of that brick would be wrong.
   const cluster = readDescription(name) ?? assert.fail();
   await stopService(servicesFolder(cluster), 'bricks-agent1');
-  process.kill((await brickStates(cluster))[0]?.pid ?? assert.fail(), 'SIGKILL');
-  await sh(mounted, 'echo new and longer >work/outdated; rm work/deleted');
+  const [pidFile = ''] = globSync(join(run, 'agents/agent1/run/gluster/vols/share/*.pid'));
+  process.kill(Number(readFileSync(pidFile, 'utf8')), 'SIGKILL');
+  await sh(
+    mounted,
+    'echo new and longer >work/outdated; rm work/deleted; mv work/many work/moved; echo saved >work/tmp; mv work/tmp work/moved/1',
+  );
   files = await sh(mounted, listFiles);
   await succeeds(released('down'));
 });
@@ -82,22 +85,24 @@ test('a move that is killed while it copies or compares leaves the bricks as the
   assert.deepEqual([readFormerDescription(name)?.ownShare, existsSync(share)], [undefined, false]);
 });
 
-test('without room, up serves from the bricks and says what is missing', async () => {
+test('without room, up says what is missing, and the last release still serves the bricks', async () => {
   await command('mount', ['-t', 'tmpfs', '-o', 'size=1m', 'small', join(state, 'storage')]);
   const { exitCode, stderr } = await tryRegent('up');
-  assert.equal(exitCode, 0, stderr);
-  assert.match(stderr, /need \d+ MiB more free space on the disk of .*The share stays on GlusterFS/);
+  assert.equal(exitCode, 3, stderr);
+  assert.match(stderr, /need \d+ MiB more free space on the disk of .*Free that space/s);
+  await command('umount', [join(state, 'storage')]);
+  assert.match((await tryRegent('up', '--storage', 'replicated')).stderr, /cannot change in place/);
+  await succeeds(released('up'));
   assert.match(await regent('status'), /^Storage +replicated \(GlusterFS, 3 copies/m);
   assert.equal(await sh(mounted, listFiles), files);
   await asUser('echo later >/shared/notebooks/later.txt');
   await regent('down');
-  await command('umount', [join(state, 'storage')]);
 });
 
 test('missing bricks stop the start, so that an empty volume never becomes the share', async () => {
   renameSync(join(state, 'agents'), join(state, 'away'));
   const { stderr } = await tryRegent('up').finally(() => renameSync(join(state, 'away'), join(state, 'agents')));
-  assert.match(stderr, /held the files of the cluster .* but are missing/);
+  assert.match(stderr, /held the files of the cluster .* but 3 of 3 are missing/);
 });
 
 test('after a kill at the switch, up has every file with its attributes, and runs no GlusterFS', async () => {

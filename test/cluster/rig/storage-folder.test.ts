@@ -57,12 +57,12 @@ test('a removed mount returns to the running containers', async () => {
   await assertDataKept();
 });
 
-test('chaos mix loses nothing, and refuses to kill a brick', slow, async (t) => {
+test('chaos mix loses nothing, and refuses to kill a replica', slow, async (t) => {
   await healthy();
   const result = JSON.parse(await regent('chaos', 'mix', '--count', '6', '--seed', '4', '--json'));
   t.diagnostic(JSON.stringify(result));
   assert.equal(result.faults.length, 6);
-  assert.match(result.refused.join(), /no brick/);
+  assert.match(result.refused.join(), /no replica/);
 });
 
 test('a drain waits until the share has room for a 96 MB array, and gives it up only at the timeout', async (t) => {
@@ -124,7 +124,7 @@ test('a new cluster takes over the files of a purged one, with an empty etcd', s
   assert.equal(await asUser('cat /shared/home/kept.txt; etcdctl get app/key'), 'home');
 });
 
-test('the cluster moves to GlusterFS by backup and restore, but not in place', slow, async () => {
+test('the cluster moves to CephFS by backup and restore, but not in place', slow, async () => {
   assert.match((await tryRegent('up', '--unset', 'storage')).stderr, /cannot change in place.*backup.*down.*restore --name NEW --from/s);
   writeFileSync(join(scratch, 'password'), 'correct horse battery', { mode: 0o600 });
   const repository = ['--repository', join(scratch, 'backups'), '--password-file', join(scratch, 'password')];
@@ -132,7 +132,7 @@ test('the cluster moves to GlusterFS by backup and restore, but not in place', s
   await regent('backup', ...repository);
   await regent('down', '--purge');
   assert.match((await tryRegent('restore', ...repository)).stderr, /already has data.*--unset storage/s);
-  await regent('restore', ...repository, '--storage', 'replicated');
+  await regent('restore', ...repository, '--storage', 'replicated', '--storage-size', '4G');
   await assertDataKept();
-  assert.deepEqual(JSON.parse(await regent('status', '--json')).share, { copies: 3, folder: null });
+  assert.partialDeepStrictEqual(JSON.parse(await regent('status', '--json')).share, { copies: 3, folder: null, title: 'CephFS' });
 });

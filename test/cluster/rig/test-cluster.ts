@@ -19,8 +19,8 @@ export const main = join(import.meta.dirname, '../../../src/bin/regent.ts');
 export const scratch = mkdtempSync(join(tmpdir(), 'regent-test-'));
 /** The gateway's `ADDRESS:PORT`. */
 export const listen = `127.0.0.1:${await freePort()}`;
-/** The options of `up` for tests of GlusterFS. */
-export const replicated = ['--storage', 'replicated'];
+/** The options of `up` for tests of CephFS. */
+export const replicated = ['--storage', 'replicated', '--storage-size', '4G'];
 /** The options of the last start; `null` before the first. */
 let currentOptions: readonly string[] | null = null;
 /** Runs before each start with the options of `up`, and returns further ones. */

@@ -23,7 +23,7 @@ const readers: readonly { readonly source: RegExp; readonly tests: RegExp }[] = 
   { source: /^src\/cli\/commands\/|firewall|\/tls\/|^regent$/, tests: /\/journey\/|rig\/operator/ },
   { source: /^src\/modes\/servers\//, tests: /servers\/journey/ },
   { source: /^image\/(?!python\/tests)|^src\/host\/image\//, tests: /jupyter\/features|contract\/image|browser\/cluster/ },
-  { source: /gluster/, tests: /brick|heal\b|-cache\.test|stale-reads/ },
+  { source: /gluster|share\/(bricks|migration)/, tests: /share-migration/ },
   { source: /^(regent|package(-lock)?\.json|npm-lock\.json)$|^tools\/node\//, tests: /^test\/package\// },
   { source: /^docs\/guides\/tutorial\.md$/, tests: /^test\/browser\/cluster/ },
 ];

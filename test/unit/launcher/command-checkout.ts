@@ -5,7 +5,7 @@
 import { hash } from 'node:crypto';
 import { mkdirSync, readdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { clusterPrograms, glusterPrograms } from '../../../src/host/needs/cluster-host.ts';
+import { clusterPrograms } from '../../../src/host/needs/cluster-host.ts';
 import { installationRoot } from '../../../src/util/installation.ts';
 import { FakeCheckout, type Ended, type RunOptions } from './fake-checkout.ts';
 
@@ -57,7 +57,7 @@ export class CommandCheckout extends FakeCheckout {
 
   /** Stubs the programs that `up` needs, except for these. */
   provideClusterTools(...except: readonly string[]): void {
-    for (const program of [...Object.keys({ ...clusterPrograms, ...glusterPrograms }), 'mmdebstrap']) this.program(program, '');
+    for (const program of [...Object.keys(clusterPrograms), 'mmdebstrap']) this.program(program, '');
     this.program('unshare', 'exec "${@:3}"');
     for (const program of except) this.remove(program);
   }

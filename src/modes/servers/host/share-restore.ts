@@ -18,9 +18,7 @@ export class ShareRestore {
 
   constructor(placement: Placement, backupId: string) {
     // A resumed restore may finish without reading the archive.
-    this.#restored = restoreShare(shareOf(placement), backupId, () => this.#archive, { bricks: [placement.paths.data] }).finally(() =>
-      this.#archive.resume(),
-    );
+    this.#restored = restoreShare(shareOf(placement), backupId, () => this.#archive).finally(() => this.#archive.resume());
     // The next call reports a failure.
     this.#restored.catch(() => undefined);
   }

@@ -1,27 +1,21 @@
 /** The share's consistency guarantee and its recovery from faults, on a real cluster. */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { globSync, readFileSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { after, before, beforeEach, describe, test } from 'node:test';
 import { WebSocket } from 'ws';
-import { command } from '../../../../src/util/process.ts';
 import { shellQuote } from '../../../../src/util/shell.ts';
 import type { ObservedContainer } from '../../../../src/operations/verify/cluster-view.ts';
 import type { ChaosCluster } from '../../../../src/operations/verify/chaos/cluster.ts';
 import { readClusterFiles } from '../../../../src/modes/local/access/cluster-files.ts';
 import { openChaosCluster } from '../../../../src/modes/local/chaos/cluster.ts';
-import { agentFolders } from '../../../../src/modes/local/agents/agent-mounts.ts';
 import { fullPartition } from '../../../../src/operations/verify/chaos/cluster.ts';
 import { servicesFolder } from '../../../../src/modes/local/description.ts';
-import { servicePid, startService, stopService } from '../../../../src/modes/local/host/services.ts';
-import { shareClients } from '../../../../src/modes/local/share/gluster/clients.ts';
+import { servicePid } from '../../../../src/modes/local/host/services.ts';
 import { until } from '../../../support/deadline.ts';
 import { installSmallWheel } from '../../../support/small-wheel.ts';
 import { slow } from '../../../support/tags.ts';
 import { agentOf, api, healthyContainers, shell, startKernel } from './notebook-user.ts';
 import { saveDuringMove } from './planned-move.ts';
-import { restartWithoutPeers } from './storage-restarts.ts';
 import { contentsTests } from '../environment/contents.ts';
 import { notebookTests } from '../environment/notebook.ts';
 import { workstationTests } from '../environment/workstation.ts';
@@ -36,10 +30,6 @@ export function fileTests(): void {
   const sh = (container: ObservedContainer, script: string): Promise<string> => shell(world, container, script);
   const python = (container: ObservedContainer, ...lines: readonly string[]): Promise<string> =>
     sh(container, `python3 -I -c ${shellQuote(lines.join('\n'))}`);
-  const foldersOf = (index: number): ReturnType<typeof agentFolders> => {
-    const { cluster } = readClusterFiles(name);
-    return agentFolders(cluster, cluster.agents.at(index) ?? assert.fail('no such agent'));
-  };
 
   const awaitHealthy = async (): Promise<void> => {
     [leader, second, third] = await healthyContainers(world);
@@ -134,8 +124,8 @@ export function fileTests(): void {
       const pidBefore = await jupyterPid();
 
       const { cluster } = readClusterFiles(name);
-      for (const { service } of shareClients(cluster))
-        process.kill(servicePid(servicesFolder(cluster), service) ?? assert.fail(), 'SIGKILL');
+      for (const agent of cluster.agents)
+        process.kill(servicePid(servicesFolder(cluster), `share-${agent.name}`) ?? assert.fail(), 'SIGKILL');
 
       await until('the job is reported', () => /regent: process \d+ \('job'\) lost access to '.*my work\/job'/.test(screen), 40_000);
       assert.equal(await plain('print(x, open("data").read())'), '42 kept');
@@ -203,46 +193,11 @@ export function fileTests(): void {
       }
       const blockedMs = Math.round(performance.now() - startMs);
       t.diagnostic(`blocked for ${blockedMs} ms`);
-      // With the default keepalive settings the lock is held for about 40 s.
+      // Without the keepers, the lock is held until the session times out after 30 s.
       assert.ok(blockedMs < 20_000, `blocked for ${blockedMs} ms`);
       await until('the agent can write again', () => sh(second, 'touch back && touch /tmp/resume').catch(() => null), 60_000, 200);
       assert.equal(await writer, 'refused');
       assert.equal(await sh(third, 'cat locked'), 'later');
-    });
-
-    // After the cut-off test, which needs every client connected to every brick.
-    test('status and verify report a dead last brick', async (t) => {
-      const services = servicesFolder(readClusterFiles(name).cluster);
-      await stopService(services, 'bricks-agent3');
-      t.after(() => startService(services, 'bricks-agent3'));
-      const [pidFile = ''] = globSync(join(foldersOf(-1).glusterRun, 'gluster/vols/share/*.pid'));
-      process.kill(Number(readFileSync(pidFile, 'utf8')), 'SIGKILL');
-      const verify = await tryRegent('verify');
-      // The previous test froze the daemon, which restarts if its lease has expired.
-      const status = await until(
-        'the daemon answers',
-        () => tryRegent('status').then((result) => (result.stdout === '' ? null : result)),
-        60_000,
-        500,
-      );
-      assert.notEqual(verify.exitCode, 0);
-      for (const { stdout } of [verify, status]) assert.match(stdout, /brick-agent3 is offline \(2 of 3 replicas online\)/);
-    });
-
-    test('the storage processes of an agent restart while its peers are unresponsive', restartWithoutPeers);
-
-    test('up applies options that an existing volume lacks', async () => {
-      const option = 'client.strict-locks';
-      const gluster = (...args: readonly string[]): Promise<string> =>
-        command(foldersOf(0).enterGluster, ['gluster', '--mode=script', 'volume', ...args]);
-      await until('the option is reset', () => gluster('reset', 'share', option).catch(() => null), 30_000, 500);
-      const marker = join(readClusterFiles(name).cluster.stateDir, 'storage.json');
-      writeFileSync(
-        marker,
-        JSON.stringify(JSON.parse(readFileSync(marker, 'utf8')), (key, value: unknown) => (key === option ? undefined : value)),
-      );
-      await regent('up', '--quiet');
-      assert.match(await gluster('get', 'share', option), /strict-locks\s+on/);
     });
 
     test('chaos mix checks its file workload against the model', slow, async () => {

@@ -12,7 +12,6 @@ import { ownCertificate } from '../../../../src/adapters/tls/own-certificate.ts'
 import { getMetrics } from '../../../../src/api/routes/monitoring.ts';
 import { readClusterFiles } from '../../../../src/modes/local/access/cluster-files.ts';
 import type { Readiness } from '../../../../src/domain/monitoring/readiness.ts';
-import { brickStates } from '../../../../src/modes/local/share/gluster/bricks.ts';
 import { clusterPaths, servicesFolder } from '../../../../src/modes/local/description.ts';
 import { startService, stopService } from '../../../../src/modes/local/host/services.ts';
 import { rules } from '../../../support/alert-rules.ts';
@@ -114,17 +113,16 @@ export function monitoringTests(): void {
     execFileSync('promtool', ['check', 'metrics'], { input: await localApi(name).call(getMetrics, undefined) });
   });
 
-  test('with a brick down the cluster stays ready, and the heal metric counts the files that the brick missed', async () => {
+  test('with a store down the cluster stays ready, and the metrics show it and the objects that lack a copy', async () => {
     const { cluster } = readClusterFiles(name);
-    const pid = (await brickStates(cluster))[2]?.pid ?? assert.fail('the third brick is offline');
-    await stopService(servicesFolder(cluster), 'bricks-agent3');
+    await stopService(servicesFolder(cluster), 'ceph-osd-agent3');
     try {
-      process.kill(pid, 'SIGKILL');
       await regent('ssh', `${name}-0`, 'mkdir /shared/heal && for k in $(seq 20); do echo $k > /shared/heal/$k; done');
       await checkReports(null);
-      await prometheus.until('count(max by (brick) (regent_storage_heal_pending_entries) >= 20) == 2');
+      await prometheus.until('regent_storage_replica_online{host="agent3"} == 0');
+      await prometheus.until('sum(max by (host) (regent_storage_heal_pending_entries)) >= 20');
     } finally {
-      await startService(servicesFolder(cluster), 'bricks-agent3');
+      await startService(servicesFolder(cluster), 'ceph-osd-agent3');
     }
   });
 

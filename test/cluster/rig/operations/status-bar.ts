@@ -4,7 +4,6 @@ import { test } from 'node:test';
 import { isDeepStrictEqual } from 'node:util';
 import { GatewayClient } from '../../../../src/adapters/gateway-client.ts';
 import { readClusterFiles } from '../../../../src/modes/local/access/cluster-files.ts';
-import { brickStates } from '../../../../src/modes/local/share/gluster/bricks.ts';
 import { servicesFolder } from '../../../../src/modes/local/description.ts';
 import { startService, stopService } from '../../../../src/modes/local/host/services.ts';
 import { daemonNames } from '../../../../src/modes/local/settings/settings.ts';
@@ -13,7 +12,7 @@ import { slow } from '../../../support/tags.ts';
 import { healthy, listen, name, regent } from '../test-cluster.ts';
 
 export function statusBarTests(): void {
-  test('Jupyter reports a dead brick, a pause and a dead daemon, and health after a switchover', slow, async (t) => {
+  test('Jupyter reports a stopped store, a pause and a dead daemon, and health after a switchover', slow, async (t) => {
     const { cluster, settings } = readClusterFiles(name);
     const [token, services] = [await regent('token'), servicesFolder(cluster)];
     const gateway = new GatewayClient(listen, settings['tls-cert'], { baseUrl: settings['base-url'] ?? '/' });
@@ -39,13 +38,11 @@ export function statusBarTests(): void {
       await regent('resume');
     }
 
-    const pid = (await brickStates(cluster))[2]?.pid ?? assert.fail('the third brick is offline');
-    await stopService(services, 'bricks-agent3');
-    process.kill(pid, 'SIGKILL');
+    await stopService(services, 'ceph-osd-agent3');
     try {
       await reports('degraded', 'active', { online: 2, total: 3 });
     } finally {
-      await startService(services, 'bricks-agent3');
+      await startService(services, 'ceph-osd-agent3');
     }
 
     const daemons = daemonNames(Number(settings['standbys'] ?? 0));

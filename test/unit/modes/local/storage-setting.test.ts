@@ -7,6 +7,7 @@ import { sourcesOf } from '../../../../src/config/sources.ts';
 import { needsToStart } from '../../../../src/modes/local/lifecycle/needs.ts';
 import { readSavedSettings, writeSavedSettings } from '../../../../src/modes/local/settings/saved-settings.ts';
 import { planCluster } from '../../../../src/modes/local/settings/settings.ts';
+import { planCeph } from '../../../../src/modes/local/share/ceph/record.ts';
 import { mergeKeepingStorage } from '../../../../src/modes/local/share/setting.ts';
 import { shareOf } from '../../../../src/modes/local/share/share.ts';
 import { trial } from './trial.ts';
@@ -14,7 +15,8 @@ import { trial } from './trial.ts';
 const storage = '/srv/regent';
 const onFolder = { storage: { given: storage, path: storage, mountPoint: '/' } };
 const inState = { ownShare: 'folder' };
-const onReplicated = { ownShare: 'replicated' };
+const onReplicated = { ownShare: 'ceph' };
+const onChosenGluster = { ownShare: 'replicated' };
 const onFormerDefault = {};
 
 const merge = (options: Record<string, unknown>, cluster: object | null, saved = {}, running = {}) =>
@@ -41,23 +43,23 @@ test('a new cluster gets a folder in its state directory, and an earlier default
   assert.equal(folderOf({}, { found: onFormerDefault }), null);
 });
 
-test('replicated is kept, can be chosen by an earlier default but not by a folder, and differs from ./replicated', () => {
+test('replicated is kept, cannot be chosen later, and differs from ./replicated', () => {
   const chosen = { settings: { storage: 'replicated' }, explicit: { storage: 'replicated' } };
   for (const options of [{}, { reset: true }]) assert.partialDeepStrictEqual(merge(options, onReplicated), chosen);
-  assert.partialDeepStrictEqual(merge({ storage: 'replicated' }, onFormerDefault), chosen);
-  assert.throws(() => merge({ storage: 'replicated' }, inState), /keeps its files in its state directory/);
+  for (const cluster of [inState, onFormerDefault, onChosenGluster])
+    assert.throws(() => merge({ storage: 'replicated' }, cluster), /keeps its files in its state directory/);
   assert.throws(() => merge({ storage: './replicated' }, onReplicated), /keeps its files on replicated storage/);
   assert.equal(merge({ storage: './replicated' }, null).settings.storage, resolve('replicated'));
   assert.throws(() => merge({ storage: 'replicatd' }, null), { next: /replicated, or a path/ });
 });
 
-test('a value that 0.6.0 saved and ignored is dropped', (t) => {
+test('a value that 0.6.0 saved and ignored is dropped, as is one that chose GlusterFS', (t) => {
   const state = mkdtempSync(join(tmpdir(), 'regent-settings-'));
   t.after(() => rmSync(state, { recursive: true }));
   const folders = { state, run: state };
   writeSavedSettings(folders, { settings: { storage, nodes: '5' }, addresses: {}, imageInputs: {} });
   const read = (share: object) => readSavedSettings(folders, { mesos: 'embedded', agents: [], ...share }).settings;
-  assert.deepEqual([onFormerDefault, onFolder].map(read), [{ nodes: '5' }, { storage, nodes: '5' }]);
+  assert.deepEqual([onFormerDefault, onChosenGluster, onFolder].map(read), [{ nodes: '5' }, { nodes: '5' }, { storage, nodes: '5' }]);
 });
 
 test("a restore takes the backup's folder, unless another storage is named", () => {
@@ -65,9 +67,14 @@ test("a restore takes the backup's folder, unless another storage is named", () 
   assert.deepEqual(chosen, [storage, '/srv/new', undefined]);
 });
 
-test('GlusterFS is installed only for replicated storage', () => {
+test('a new cluster installs no GlusterFS', () => {
   const packages = (options: Record<string, unknown>): string =>
     JSON.stringify(needsToStart({ ...merge({ name: 'never-started', ...options }, null), runningImage: 'any', imageInputs: {} }).programs);
-  assert.match(packages({ storage: 'replicated' }), /glusterfs-server/);
-  for (const options of [{}, { storage }]) assert.doesNotMatch(packages(options), /gluster|rsync/);
+  for (const options of [{}, { storage }, { storage: 'replicated' }]) assert.doesNotMatch(packages(options), /gluster|rsync/);
+});
+
+test('replicated storage needs three agents, and only it has a size', () => {
+  assert.throws(() => planCeph({ name: 'never-started', agents: 2 }), { message: /needs 3 agents, not 2/, next: /omit --storage/ });
+  assert.throws(() => merge({ storageSize: '4G' }, null), /applies only to replicated storage/);
+  assert.equal(merge({ storageSize: '5G' }, onReplicated).settings.storageSize, 5_120);
 });

@@ -106,26 +106,3 @@ test('locked increments are unique and ordered, and an unacknowledged one counts
   assert.equal(count(5, null, null, 3, 2), 'lost');
   assert.equal(count(5, 1, null, 4), 'torn');
 });
-
-const cachedVerdict = (last: ChangeCall, ...reads: readonly ReadCall[]): string =>
-  checkDirectory([...setup, last], reads, 1_000)
-    .map(({ kind }) => kind)
-    .join() || 'ok';
-
-test("a cache may hide another client's change of a name until its limit, and nothing else", () => {
-  for (const change of [replace, rename, { kind: 'delete', file: 'a' } as const]) {
-    assert.equal(cachedVerdict(call(20, change), read(1_020, '2222')), 'ok');
-    assert.equal(cachedVerdict(call(20, change), read(1_030, '2222')), 'stale');
-    assert.equal(cachedVerdict(call(20, change), { ...read(30, '2222'), client: 'writer' }), 'stale');
-    assert.equal(cachedVerdict(call(20, change), read(30, '22')), 'torn');
-    assert.equal(cachedVerdict(call(20, change), read(30, '1111')), 'stale');
-  }
-  assert.equal(cachedVerdict(call(20, overwrite), read(30, '2222')), 'stale');
-});
-
-test('a name that was looked up during a pause of the share is cached from the end of that pause', () => {
-  const paused = read(18, '2222', 'a', 4_000);
-  assert.equal(cachedVerdict(call(20, replace), paused, read(4_100, '2222')), 'ok');
-  assert.equal(cachedVerdict(call(20, replace), paused, read(5_100, '2222')), 'stale');
-  assert.equal(cachedVerdict(call(20, replace), { ...paused, client: 'other' }, read(4_100, '2222')), 'stale');
-});

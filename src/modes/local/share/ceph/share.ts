@@ -45,7 +45,7 @@ async function replicaState(cluster: LocalCluster, agent: LocalAgent): Promise<P
   return { role, state: 'online', pid, isRecovering: replica.pendingHeals > 0 };
 }
 
-export function spaceWarnings(name: string, space: Space | null): readonly string[] {
+function spaceWarnings(name: string, space: Space | null): readonly string[] {
   if (space === null || space.freeBytes >= leastFreeShare * space.totalBytes) return [];
   const grow = `${hint('down', name)} and ${hint('up --storage-size SIZE', name)}`;
   return [`shared storage: only ${Math.floor(space.freeBytes / 1024 ** 2)} MiB are free. Delete files, or grow it with ${grow}`];
