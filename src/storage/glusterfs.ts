@@ -26,7 +26,7 @@ export interface BrickPlace {
   readonly address?: string;
 }
 
-export const brickPort = (replica: number): number => 24_100 + replica;
+const brickPort = (replica: number): number => 24_100 + replica;
 
 const socketOf = (scratch: string, replica: number): string => join(scratch, `${replica}.sock`);
 const clientName = (replica: number): string => `share-client-${replica}`;

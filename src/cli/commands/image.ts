@@ -3,10 +3,10 @@ import { MachineError } from '../../domain/errors.ts';
 import { cacheDirectory, defaultPackages, nodeImage, type NodeImage } from '../../host/image/image.ts';
 import { provideImage } from '../../host/image/provide.ts';
 import { isCommandInCopy } from '../../host/versions/manifest.ts';
-import { provideCeph } from '../../storage/ceph/programs.ts';
+import { hasCeph, provideCeph } from '../../storage/ceph/programs.ts';
 import { runQuietly } from '../../util/phase.ts';
 import type { Options } from '../../config/options.ts';
-import { printResult, type Output } from '../../util/output.ts';
+import { phasesOf, printResult, type Output } from '../../util/output.ts';
 import { daysSince } from '../../host/image/age.ts';
 import { provideNeeds } from '../../host/needs/needs.ts';
 import { replicated } from '../../domain/settings/topics/infrastructure.ts';
@@ -21,11 +21,15 @@ export async function image(options: ImageOptions, output: Output): Promise<numb
   const builds = config === undefined ? undefined : (await import('../../modes/servers/workstation/image.ts')).readBuilds(config);
   const packages = builds?.packages ?? defaultPackages;
   // With the programs too, a later `up` needs no network.
-  const hasCeph = process.env['REGENT_STORAGE'] === replicated;
-  await provideNeeds({ programs: { ...clusterPrograms, ...(hasCeph && { mmdebstrap: 'mmdebstrap' }) }, image: packages, renew }, output);
-  if (hasCeph) await provideCeph(cacheDirectory(), (line) => void (output.quiet || output.err(`regent: ${line}\n`)));
+  const isReplicated = process.env['REGENT_STORAGE'] === replicated;
+  await provideNeeds(
+    { programs: { ...clusterPrograms, ...(isReplicated && { mmdebstrap: 'mmdebstrap' }) }, image: packages, renew },
+    output,
+  );
+  if (isReplicated && !hasCeph(cacheDirectory()))
+    await phasesOf(output)('build Ceph', () => provideCeph(cacheDirectory(), () => undefined));
   const { tag, path, basePath } = config === undefined ? await provideDefaultImage() : await provideImage(undefined, packages, runQuietly);
-  if (builds?.hasCeph === true) await provideCeph(cacheDirectory(), (line) => output.quiet || output.err(`regent: ${line}\n`));
+  if (builds?.isReplicated === true) await provideCeph(cacheDirectory(), (line) => output.quiet || output.err(`regent: ${line}\n`));
   const made = statSync(basePath).mtime;
   printResult(output, { tag, path, made }, `${tag}, ${describeAge(made)}\n${path}`);
   return 0;

@@ -15,6 +15,8 @@ export function cephRootName(): string {
   return `ceph-${hash.digest('hex').slice(0, 12)}`;
 }
 
+export const hasCeph = (cache: string): boolean => existsSync(join(cache, cephRootName()));
+
 /** Builds the root in the cache unless it is there, and resolves to its folder. A build needs root and mmdebstrap. */
 export async function provideCeph(cache: string, log: (line: string) => void): Promise<string> {
   const target = join(cache, cephRootName());

@@ -7,7 +7,7 @@ import { replicated } from '../../../domain/settings/topics/infrastructure.ts';
 import { embeddedCalico, isEmbeddedCalico } from '../../../host/calico.ts';
 import { cacheDirectory, nodeImage, packagesOf, type NodeImage, type NotebookPackages } from '../../../host/image/image.ts';
 import { isCalicoFolder, provideCalicoFolder } from '../../../host/engines/calico-folder.ts';
-import { provideCeph } from '../../../storage/ceph/programs.ts';
+import { hasCeph, provideCeph } from '../../../storage/ceph/programs.ts';
 import { attempt } from '../../../util/attempt.ts';
 import { clusterPaths, readDescription } from '../description.ts';
 import { routedNetworks } from '../network/addresses.ts';
@@ -15,7 +15,6 @@ import { savedArchivePath } from '../docker/image-archives.ts';
 import type { Phase } from '../../../util/phase.ts';
 import type { SavedSettings } from '../settings/saved-settings.ts';
 import type { LocalSettings } from '../settings/settings.ts';
-import { isCephBuilt } from '../share/choice.ts';
 import { etcdOf, nodeOf } from '../../../host/versions/contents.ts';
 import { commandVersion, isCommandInCopy } from '../../../host/versions/manifest.ts';
 import { versions } from '../versions/store.ts';
@@ -43,7 +42,8 @@ export async function localSettings(plan: ImagePlan, phase: Phase, warn: (messag
   const packages = packagesOf(settings, plan.imageInputs['requirements'], plan.previousRequirements);
   const image = await chooseImage(plan, packages, phase, warn);
   warnOfUnsupported(cacheDirectory(), packages, warn);
-  if (settings.storage === replicated && !isCephBuilt()) await phase('build Ceph', () => provideCeph(cacheDirectory(), () => undefined));
+  if (settings.storage === replicated && !hasCeph(cacheDirectory()))
+    await phase('build Ceph', () => provideCeph(cacheDirectory(), () => undefined));
   const machineMib = totalmem() / 1024 ** 2;
   return {
     name: settings.name,

@@ -4,7 +4,7 @@ import { dirname, join } from 'node:path';
 import { replicated } from '../../../domain/settings/topics/infrastructure.ts';
 import { cacheDirectory } from '../../../host/image/image.ts';
 import type { Programs } from '../../../host/needs/needs.ts';
-import { cephRootName } from '../../../storage/ceph/programs.ts';
+import { hasCeph } from '../../../storage/ceph/programs.ts';
 import { readerPrograms } from '../../../storage/glusterfs.ts';
 import { syncFolder } from '../../../util/files.ts';
 import { clusterPaths, readDescription, readFormerDescription, type LocalCluster, type StorageFolder } from '../description.ts';
@@ -49,9 +49,7 @@ export function findShare(name: string): ShareChoice | null {
 
 /** The further programs that the share needs. @param storage the value of the setting */
 export function sharePrograms({ name, storage }: { readonly name: string; readonly storage: string | undefined }): Programs {
-  if (storage === replicated) return isCephBuilt() ? {} : { mmdebstrap: 'mmdebstrap' };
+  if (storage === replicated) return hasCeph(cacheDirectory()) ? {} : { mmdebstrap: 'mmdebstrap' };
   const found = findShare(name);
   return found !== null && usesGluster(found) ? readerPrograms : {};
 }
-
-export const isCephBuilt = (): boolean => existsSync(join(cacheDirectory(), cephRootName()));

@@ -19,7 +19,6 @@ export const incomingFolder = (stateDir: string): string => join(ownStorage(stat
 
 /** Changes nothing. @throws {MachineError} if bricks are missing, the copy would not fit, or its place is taken */
 export async function requireRoomToMigrate(cluster: LocalCluster): Promise<void> {
-  const { intact } = findVolume(cluster);
   const storage = ownStorage(cluster.stateDir);
   // `down --purge` deletes all of this folder.
   const other = (existsSync(storage.path) ? readdirSync(storage.path) : []).find((name) => name !== 'lost+found' && name !== incomingName);
@@ -30,6 +29,7 @@ export async function requireRoomToMigrate(cluster: LocalCluster): Promise<void>
   const disk = existingParent(storage.path);
   // The cluster must still be able to start afterwards.
   const spareMib = statSync(disk).dev === statSync(cluster.stateDir).dev ? diskMib : 0;
+  const { intact } = findVolume(cluster);
   const filesMib = Math.max(0, ...(await Promise.all(intact.map(({ brick }) => brickMib(brick)))));
   const missingMib = filesMib + spareMib - freeMibAt(disk);
   if (missingMib <= 0) return;
