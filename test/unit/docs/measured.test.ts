@@ -91,12 +91,7 @@ function timesIn(file: string, heading: string): readonly string[] {
 }
 
 test("the README's figures match the results", () => {
-  const measured = [
-    medianMs('failover', /new kernel/, 2),
-    medianMs('servers', /power cut/),
-    medianMs('everyday', /commit/, 2),
-    medianMs('everyday-servers', /commit/),
-  ];
+  const measured = [medianMs('failover', /new kernel/, 2), medianMs('servers', /power cut/), medianMs('everyday', /commit/, 2)];
   assert.deepEqual(timesIn('README.md', 'Performance'), measured.map(seconds));
 });
 
@@ -115,7 +110,6 @@ test("the manual's times for files match the results", () => {
   const measured = [/Save a notebook/, /Unpack/, /`git add`/, /`git status`/].flatMap((job) => [
     medianMs('everyday', job, 1),
     medianMs('everyday', job, 2),
-    medianMs('everyday-servers', job),
   ]);
   assert.deepEqual(
     timesIn('docs/reference/performance.md', 'Files'),
