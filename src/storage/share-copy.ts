@@ -16,6 +16,9 @@ const skipped = ['trusted.*', 'system.*', 'security.selinux'].map((pattern) => `
 /** Kills the whole process tree when this process dies, so that an interrupted copy never writes beside the next one. */
 const contained = ['--pdeathsig=KILL', 'unshare', '--pid', '--mount-proc', '--kill-child'];
 
+/** A file that differs only in a time before 1970 or after 2105, which CephFS cannot store. */
+const unstorableTime = /^\..\.\.t\.{6} (1[0-8]|19[0-6]|210[6-9]|21[1-9]|2[2-9])/;
+
 /** Fills an empty folder, and makes it durable. Access times are kept to the second. @throws {MachineError} if a file cannot be read or written */
 export async function copyShare(source: ShareSource, target: string): Promise<void> {
   await rsync(source, target, ['--sparse', '--atimes']);
@@ -24,11 +27,13 @@ export async function copyShare(source: ShareSource, target: string): Promise<vo
 
 /** Reads both sides in full. @throws {MachineError} if they differ in anything that `copyShare` copies, except access times */
 export async function requireSameFiles(source: ShareSource, target: string): Promise<void> {
-  const listed = await rsync(source, target, ['--dry-run', '--checksum', '--delete', '--out-format=%i %n']);
-  const [first, ...others] = listed.split('\n').filter((line) => line !== '');
+  const listed = await rsync(source, target, ['--dry-run', '--checksum', '--delete', '--out-format=%i %M %n']);
+  const [first, ...others] = listed.split('\n').filter((line) => line !== '' && !unstorableTime.test(line));
   if (first === undefined) return;
-  // Each line starts with 11 characters that itemize the difference, and a space.
-  throw new MachineError(`the copy differs in "${first.slice(12)}"${others.length === 0 ? '' : ` and ${others.length} more`}`);
+  // Each line starts with 11 characters that itemize the difference, and the time.
+  throw new MachineError(
+    `the copy differs in "${first.replace(/^.{11} \S+ /, '')}"${others.length === 0 ? '' : ` and ${others.length} more`}`,
+  );
 }
 
 async function rsync({ folder, wrapper, excluded = [] }: ShareSource, target: string, options: readonly string[]): Promise<string> {

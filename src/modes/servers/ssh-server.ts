@@ -135,7 +135,7 @@ export class SshServer implements Server {
   async uninstall({ withData, withLogs = false }: Parameters<Server['uninstall']>[0]): Promise<void> {
     const { config, run, install, data, storage } = this.#paths;
     const deleted = withData ? [data] : withLogs ? [join(storage, '..', memberDataName)] : [];
-    await this.#ssh.run(script('uninstall', config, run, install, ...deleted), slowStep);
+    await this.#ssh.run(script('uninstall', ...(withData ? [] : ['--keep-ceph']), config, run, install, ...deleted), slowStep);
   }
 
   close(): void {

@@ -27,6 +27,8 @@ const durability = {
   client_reconnect_stale: false,
   client_acl_type: 'posix_acl',
   client_dirsize_rbytes: false,
+  // No folder can have a file of this name, which is `.snap` by default.
+  client_snapdir: '.ceph-snapshots-of-this-folder',
   fuse_require_active_mds: false,
 };
 

@@ -21,6 +21,8 @@ export interface CephHost {
   /** All hosts, including this one. */
   readonly members: readonly CephMember[];
   readonly storeMib: number;
+  /** The version of Regent, so that the keeper restarts with a new one. */
+  readonly version?: string;
   readonly folders: {
     /** See `provideCeph`. */
     readonly programs: string;
@@ -45,7 +47,7 @@ export const monitorAddress = ({ address }: CephMember): string => `[v2:${addres
 
 export const configFile = ({ folders }: CephHost): string => join(folders.config, 'ceph.conf');
 export const keyringFile = ({ folders }: CephHost): string => join(folders.config, 'keyring');
-/** Holds the `CephHost` itself, for the keeper. */
+/** Holds the `CephHost` itself. The keeper exits when it changes. */
 export const hostFile = ({ folders }: CephHost): string => join(folders.config, 'host.json');
 export const spaceFile = ({ folders }: CephHost): string => join(folders.run, 'space');
 export const socketFile = ({ folders }: CephHost, kind: ServiceKind): string => join(folders.run, `${kind}.asok`);

@@ -60,7 +60,7 @@ async function fence(host: CephHost, { hosts, clients }: Fence): Promise<void> {
   await askCluster(host, [
     ...replicas.map(({ replica }) => ({ prefix: 'osd down', ids: [String(replica)] })),
     ...clients.map((addr) => ({ prefix: 'osd blocklist', blocklistop: 'add', addr })),
-    ...replicas.map((member) => ({ prefix: 'mds fail', role_or_gid: daemonName(member) })),
+    ...replicas.map((member) => ({ prefix: 'mds fail', role_or_gid: daemonName(member), yes_i_really_mean_it: true })),
   ]);
 }
 

@@ -11,7 +11,7 @@ import type { Site } from './site/site.ts';
 import { describeExperience, type User } from './site/user.ts';
 import { arrangeWorstHost } from './site/worst-host.ts';
 
-/** What `undeploy` must restore. Debian packages and data stay. */
+/** What `undeploy` must restore. Debian packages, the data and the Ceph that reads it stay. */
 const configuration = `ip -4 -brief address | sed 's/@[^ ]* */ /'; ip -4 route; nft --stateless list ruleset | grep -iE 'regent|cali' || true
   ss -Hltun | awk '{ print $1, $5 }' | sort; findmnt --raw --output TARGET | grep regent || true
   systemctl list-unit-files --no-legend --state=enabled | awk '{ print $1 }'; find /etc /opt /usr/local -name '*regent*'
@@ -60,7 +60,13 @@ export async function checkTotalPowerCut(cluster: DeployedCluster): Promise<void
 export async function checkUndeploy(cluster: DeployedCluster, client: JupyterClient, bare: readonly string[]): Promise<void> {
   await client.save('undeployed.txt', 'kept by undeploy');
   await cluster.run('undeploy', '--yes');
-  assert.deepEqual(await readConfiguration(cluster.site), bare);
+  const { install } = hostPaths(cluster.name);
+  const left = await readConfiguration(cluster.site);
+  assert.deepEqual(
+    left.map((configuration) => configuration.replace(`${install}\n`, '')),
+    bare,
+  );
+  for (const kept of await cluster.site.onAll(`cd ${install}; echo * */*`)) assert.match(kept, /^engines( engines\/ceph-\w+)+\n$/);
   assert.deepEqual(await cluster.site.onAll(`ls ${hostPaths(cluster.name).data}/mounts | grep etcd-members || true`), ['', '', '']);
   const block = `${hostPaths(cluster.name).data}/ceph/osd/block`;
   // A store is one file, in which a small file's content is contiguous.

@@ -10,7 +10,7 @@ import { statusOf } from './operator-checks.ts';
 import type { DeployedCluster } from './site/deployed-cluster.ts';
 import type { JupyterClient } from './site/jupyter-client.ts';
 
-/** What a cell can do on the share. Two of these need the client's library. */
+/** What a cell can do on the share. Most of it needs the client's library. */
 export async function checkCellUsesShare(client: JupyterClient): Promise<void> {
   const kernel = await client.startKernel();
   const code = `
@@ -30,8 +30,21 @@ with open("mapped") as held:
     waiters = [subprocess.Popen(["flock", "mapped", "true"]) for _ in range(20)]
     time.sleep(1)
     print(len(os.listdir(".")) > 0)
-print({waiter.wait() for waiter in waiters})`;
-  assert.equal(await client.runInKernel(kernel, code), 'wal\n42\nXbcd True\nTrue\n{0}\n');
+print({waiter.wait() for waiter in waiters})
+with open("mapped", "r+") as held:
+    fcntl.lockf(held, fcntl.LOCK_EX)
+    child = subprocess.Popen(["sleep", "60"], pass_fds=[held.fileno()])
+try_lock = "import fcntl; fcntl.lockf(open('mapped', 'r+'), fcntl.LOCK_EX | fcntl.LOCK_NB)"
+print("unlocked by close:", subprocess.run(["python3", "-c", try_lock]).returncode)
+child.kill()
+signalled = '''import ctypes, os, signal
+signal.signal(signal.SIGALRM, lambda *_: None)
+log = os.open("signalled", os.O_WRONLY | os.O_CREAT | os.O_APPEND)
+signal.setitimer(signal.ITIMER_REAL, 0.001, 0.001)
+print("appended:", sum(ctypes.CDLL(None).write(log, b"x", 1) for _ in range(20)), signal.setitimer(signal.ITIMER_REAL, 0) and os.path.getsize("signalled"))'''
+print(subprocess.check_output(["python3", "-c", signalled], text=True), end="")
+os.mkdir(".snap")`;
+  assert.equal(await client.runInKernel(kernel, code), 'wal\n42\nXbcd True\nTrue\n{0}\nunlocked by close: 0\nappended: 20 20\n');
   await client.stopKernel(kernel);
 }
 

@@ -22,11 +22,12 @@ const memberOf = ({ name, meshAddress, seat }: Host): CephMember => ({
   replica: seat === null ? null : seat - 1,
 });
 
-export function cephHostOf({ deployment: { id, hosts, ceph }, host, paths }: Placement): CephHost | null {
+export function cephHostOf({ deployment: { id, version, hosts, ceph }, host, paths }: Placement): CephHost | null {
   if (ceph === undefined) return null;
   const folders = { config: join(paths.config, 'ceph'), data: cephData(paths), run: join(paths.run, 'ceph'), share: shareMount(paths) };
   return {
     id,
+    version,
     self: memberOf(host),
     members: hosts.map(memberOf),
     storeMib: ceph.storeMib,

@@ -53,10 +53,7 @@ export const storage: Part = {
     }));
     return {
       files,
-      units: [
-        ...units,
-        { name: unitName(name, 'storage-keeper'), text: keeper, restartOn: [deployment.version, hostFile(hostOf(context))] },
-      ],
+      units: [...units, { name: unitName(name, 'storage-keeper'), text: keeper }],
     };
   },
 

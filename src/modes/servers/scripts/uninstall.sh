@@ -1,7 +1,12 @@
 #!/bin/bash
-# uninstall.sh FOLDER…: deletes the folders. A disk that is mounted for the storage is emptied. Any other mount below them is an error,
-# because it may have the site's data.
+# uninstall.sh [--keep-ceph] FOLDER…: deletes the folders. A disk that is mounted for the storage is emptied. Any other mount below them
+# is an error, because it may have the site's data. Debian may no longer offer the Ceph that a kept store needs, so that can stay.
 set -eu
+programs=()
+if [ "$1" = --keep-ceph ]; then
+  programs=(! -path '*/engines/ceph-*' '(' ! -type d -o -empty ')')
+  shift
+fi
 for folder in "$@"; do
   [ -d "$folder" ] || continue
   real=$(realpath "$folder")
@@ -16,6 +21,6 @@ for folder in "$@"; do
         ;;
     esac
   done < <(findmnt --list --noheadings --output TARGET)
-  find "$real" -mindepth 1 "${kept[@]}" -delete
+  find "$real" -mindepth 1 "${kept[@]}" "${programs[@]}" -delete
   [ -L "$folder" ] || mountpoint --quiet "$folder" || rmdir --ignore-fail-on-non-empty "$folder"
 done

@@ -38,7 +38,7 @@ interface Request {
   readonly onShare?: (findings: readonly Finding[]) => void;
   readonly prefersLocalImage?: boolean;
   /** `files` stand in for named files that this workstation lacks. */
-  readonly backup?: BackupSource & KeptSettings & { readonly keyFile: string; readonly files: Secrets };
+  readonly backup?: BackupSource & KeptSettings & { readonly keyFile: string; readonly files: Secrets; readonly filesMib: number };
 }
 
 export interface Deployed {
@@ -83,11 +83,15 @@ export function converge(file: ClusterFile, options: Options, output: Output, re
         const known = { record, onHosts, secrets: { ...backup?.files, ...fleet.secrets }, restored: backup };
         const used = fleet.listed.flatMap(({ facts }) => usedNetworks(facts));
         const move = await surveyBricks(fleet, environment.paths);
-        const freeMib = Math.min(...fleet.listed.slice(0, controlHostCount).map(({ facts }) => facts.freeMib.store));
+        const control = fleet.listed.slice(0, controlHostCount).map(({ facts }) => facts);
+        const disk = {
+          freeMib: Math.min(...control.map(({ freeMib }) => freeMib.store)),
+          isDedicated: control.every((each) => each.hasStoreDisk),
+        };
         const target = await resolveTarget({
           ...known,
-          freeMib,
-          filesMib: move?.filesMib,
+          disk,
+          filesMib: move?.filesMib ?? backup?.filesMib,
           usedNetworks: used,
           file,
           prefersLocalImage,

@@ -25,6 +25,7 @@ export async function restoreToServers(path: string, request: RestoreRequest, ou
     backup: {
       ...kept,
       id: backup.id,
+      filesMib: backup.bytes / 1_024 ** 2,
       keyFile: manifest.keyFile,
       secrets: manifest.secrets,
       files: Object.fromEntries(Object.entries(manifest.settingFiles).map(([flag, base64]) => [`file/${flag}`, base64])),

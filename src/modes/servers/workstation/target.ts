@@ -43,7 +43,7 @@ import { chooseNetworks, ownNetworks } from '../plan/networks.ts';
 import { listedNetworks } from '../../../adapters/egress/listed-networks.ts';
 import { hiddenDestinationWarnings } from '../../../domain/egress/own-networks.ts';
 import { requireOpenableHostPorts } from '../../../domain/settings/host-ports.ts';
-import { storeMibFor } from '../../../storage/ceph/needs.ts';
+import { requireRoomFor, storeMibFor, type StoreDisk } from '../../../storage/ceph/needs.ts';
 import { requireUpgradable } from '../../../operations/upgrade-plan.ts';
 import { stillApplied, type KeptSettings } from './kept-settings.ts';
 
@@ -54,9 +54,9 @@ export interface TargetRequest extends Pick<Fleet, 'record' | 'secrets'>, Packag
   readonly restored?: KeptSettings | undefined;
   /** The networks that the hosts use. */
   readonly usedNetworks?: readonly string[];
-  /** The least free space that a control host has for its storage replica. */
-  readonly freeMib?: number;
-  /** The size of the files that move from GlusterFS. */
+  /** The least that a control host has for its storage replica. */
+  readonly disk?: StoreDisk;
+  /** The size of the files that the store must take over, from a backup or from GlusterFS. */
   readonly filesMib?: number | undefined;
   readonly warn: (message: string) => void;
 }
@@ -106,7 +106,9 @@ export async function resolveTarget(request: TargetRequest): Promise<Target> {
   const mesos = await chooseEngine(request, 'mesos');
   const calico = await chooseEngine(request, 'calico');
   for (const warning of hiddenDestinationWarnings(listed, ownNetworks({ ...networks, calico: calico.engine }))) request.warn(warning);
-  const storeMib = storeMibFor(file.settings.storageSize, record?.deployment.ceph?.storeMib, request.freeMib ?? 0, request.filesMib);
+  const { disk = { freeMib: 0 }, filesMib = 0 } = request;
+  const storeMib = storeMibFor(file.settings.storageSize, record?.deployment.ceph?.storeMib, disk, filesMib);
+  if (hasCeph && request.restored !== undefined) requireRoomFor(filesMib, storeMib);
   const values = Object.entries(file.values)
     .filter(([flag]) => !workstationOnly.includes(flag))
     .map(([flag, value = '']) => [flag, `file/${flag}` in secrets ? join(paths.config, 'files', flag) : value] as const);

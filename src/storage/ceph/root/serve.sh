@@ -15,9 +15,11 @@ while [ -e "$run/$kind.held" ] || { [ "$kind" = client ] && [ ! -e "$run/space" 
 if [ "$kind" = osd ]; then
   store=$1 mib=$2
   shift 2
-  # The file `size` is written last, so an interrupted growth is repeated. A store that cannot grow keeps serving.
-  if (($(<"$store/size") < mib)) && fallocate --length "${mib}MiB" "$store/block"; then
-    "$ceph" ceph-bluestore-tool bluefs-bdev-expand --path "$store" "$1"
+  # The file `size` is written last, so an interrupted growth is repeated. A store that cannot grow keeps serving. A failed fallocate
+  # would keep what it has got, and so fill the disk.
+  missing=$((mib - $(stat --format=%s "$store/block") / 2 ** 20))
+  if (($(<"$store/size") < mib && (missing <= 0 || missing + 1024 < $(df --block-size=1M --output=avail "$store" | tail -n 1)))) &&
+    fallocate --length "${mib}MiB" "$store/block" && "$ceph" ceph-bluestore-tool bluefs-bdev-expand --path "$store" "$1"; then
     echo "$mib" >"$store/size.new"
     sync "$store/size.new"
     mv "$store/size.new" "$store/size"

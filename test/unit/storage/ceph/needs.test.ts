@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { kernelProblem, storeMibFor } from '../../../../src/storage/ceph/needs.ts';
+import { kernelProblem, requireRoomFor, storeMibFor } from '../../../../src/storage/ceph/needs.ts';
 
 const gib = 1_024;
 
@@ -14,17 +14,26 @@ test('kernel releases are compared as numbers', () => {
 
 test('a new store takes a fifth of the free space, in whole GiB from 4 to 100', () => {
   assert.deepEqual(
-    [0, 10, 50, 51, 2_000].map((freeGib) => storeMibFor(undefined, undefined, freeGib * gib) / gib),
+    [0, 10, 50, 51, 2_000].map((freeGib) => storeMibFor(undefined, undefined, { freeMib: freeGib * gib }) / gib),
     [4, 4, 10, 11, 100],
   );
 });
 
 test('a new store has room for the files that will be moved into it', () => {
-  assert.equal(storeMibFor(undefined, undefined, 50 * gib, 30 * gib), 51 * gib);
+  assert.equal(storeMibFor(undefined, undefined, { freeMib: 50 * gib }, 30 * gib), 51 * gib);
 });
 
 test('a store keeps its size without the setting, and can grow but not shrink', () => {
-  for (const freeMib of [0, 2_000 * gib]) assert.equal(storeMibFor(undefined, 8 * gib, freeMib), 8 * gib);
-  for (const wantedMib of [8 * gib, 9 * gib]) assert.equal(storeMibFor(wantedMib, 8 * gib, 0), wantedMib);
-  assert.throws(() => storeMibFor(8 * gib - 1, 8 * gib, 0), { code: 'REGENT_USAGE', message: /8192 MiB, and cannot shrink/ });
+  for (const freeMib of [0, 2_000 * gib]) assert.equal(storeMibFor(undefined, 8 * gib, { freeMib }), 8 * gib);
+  for (const wantedMib of [8 * gib, 9 * gib]) assert.equal(storeMibFor(wantedMib, 8 * gib, { freeMib: 0 }), wantedMib);
+  assert.throws(() => storeMibFor(8 * gib - 1, 8 * gib, { freeMib: 0 }), { code: 'REGENT_USAGE', message: /8192 MiB, and cannot shrink/ });
+});
+
+test('a store takes most of a disk of its own', () => {
+  assert.equal(storeMibFor(undefined, undefined, { freeMib: 4_000 * gib, isDedicated: true }), 3_598 * gib);
+});
+
+test('a backup that does not fit is refused with the size that it needs', () => {
+  requireRoomFor(3 * gib, 4 * gib);
+  assert.throws(() => requireRoomFor(30 * gib, 4 * gib), { code: 'REGENT_USAGE', next: 'Set it to at least 51G.' });
 });

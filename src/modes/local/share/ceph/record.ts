@@ -56,7 +56,7 @@ export function planCeph({ name, agents, storageSize }: Pick<Settings, 'name' | 
     throw new MachineError(`${replicaCount - stores} of ${replicaCount} storage replicas are missing in "${state}/agents"`, { next });
 
   const disk = existingParent(join(state, 'agents'));
-  const storeMib = storeMibFor(storageSize, stores === 0 ? undefined : record?.storeMib, freeMibAt(disk) / replicaCount);
+  const storeMib = storeMibFor(storageSize, stores === 0 ? undefined : record?.storeMib, { freeMib: freeMibAt(disk) / replicaCount });
   const growthMib = sizesMib.reduce((sum, mib) => sum + storeMib - mib, 0);
   const missingMib = growthMib + diskMib - freeMibAt(disk);
   // A cluster that needs no new store must start on a full disk.

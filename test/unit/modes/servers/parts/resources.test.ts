@@ -38,19 +38,19 @@ function restartedBy(changes: Partial<Deployment>): readonly string[] {
 }
 
 test('no change of hosts, size or version restarts the mesh, Ceph, the share or the gateway', () => {
-  assert.deepEqual(restartedBy({ hosts: everyHost.hosts }), ['storage-keeper']);
+  assert.deepEqual(restartedBy({ hosts: everyHost.hosts }), []);
   assert.deepEqual(restartedBy({ values: { nodes: '5', mem: '2048', 'ssh-user': 'admin' } }), []);
-  assert.deepEqual(restartedBy({ hosts: [hostOf(1), hostOf(2), hostOf(4, 3)] }), ['storage-keeper', 'daemon']);
-  assert.deepEqual(restartedBy({ version: '2' }), ['infra-etcd', 'storage-keeper', 'daemon']);
+  assert.deepEqual(restartedBy({ hosts: [hostOf(1), hostOf(2), hostOf(4, 3)] }), ['daemon']);
+  assert.deepEqual(restartedBy({ version: '2' }), ['infra-etcd', 'daemon']);
 });
 
 test('a larger store restarts the stores, and leaves the share mounted', () => {
-  assert.deepEqual(restartedBy({ ceph: { ...ceph, storeMib: 8_192 }, values: { 'storage-size': '8192' } }), ['ceph-osd', 'storage-keeper']);
+  assert.deepEqual(restartedBy({ ceph: { ...ceph, storeMib: 8_192 }, values: { 'storage-size': '8192' } }), ['ceph-osd']);
 });
 
 test('a new build of Ceph restarts its servers, and leaves the share mounted', () => {
   const restarted = restartedBy({ ceph: { ...ceph, folder: '/opt/regent-lab/engines/ceph-2' } });
-  assert.deepEqual(restarted, ['ceph-mon', 'ceph-osd', 'ceph-mds', 'storage-keeper']);
+  assert.deepEqual(restarted, ['ceph-mon', 'ceph-osd', 'ceph-mds']);
 });
 
 test('an OOM kill of restic does not stop the daemon that started it', () => {
