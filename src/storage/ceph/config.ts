@@ -66,7 +66,8 @@ const timeouts = {
   mds_beacon_interval: 0.5,
   mds_beacon_grace: 4,
   mds_beacon_mon_down_grace: 0,
-  mds_tick_interval: 0.5,
+  // The first access to a file that another host has written waits for the next tick, which flushes the journal.
+  mds_tick_interval: 0.025,
   mds_reconnect_timeout: 3,
   mds_cap_revoke_eviction_timeout: 10,
   objecter_timeout: 1,
