@@ -15,7 +15,8 @@ import { DeployedCluster } from '../hosts/site/deployed-cluster.ts';
 import type { JupyterClient } from '../hosts/site/jupyter-client.ts';
 import { Site } from '../hosts/site/site.ts';
 import { User } from '../hosts/site/user.ts';
-import { checkRestartUnderLock } from '../hosts/stale-read-checks.ts';
+import { checkShareUnderFaults } from '../hosts/share-faults.ts';
+import { checkCellUsesShare } from '../hosts/storage-checks.ts';
 
 const cleanup = new AsyncDisposableStack();
 let cluster: DeployedCluster;
@@ -95,9 +96,11 @@ journey("the servers' journey", () => {
     checkPowerCut(cluster, client, new User(cluster.site, client), t),
   );
 
-  deployedStep('servers/stale-reads', "a brick's restart under SQLite's lock causes no stale read, and status reports the file", () =>
-    checkRestartUnderLock(cluster),
-  );
+  deployedStep('servers/share-faults', 'all hosts write in one folder during a partial partition and a crash', async (client, t) => {
+    await checkCellUsesShare(client);
+    await checkShareUnderFaults(cluster, ['partial partition', 'crash'], t);
+    await cluster.redundant();
+  });
 
   deployedStep('servers/undeploy', 'undeploy restores the hosts, and keeps the data', async (client) => {
     await checkUndeploy(cluster, client, bare);
