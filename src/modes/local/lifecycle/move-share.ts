@@ -3,6 +3,7 @@ import { existsSync, mkdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { errorMessageOf, MachineError } from '../../../domain/errors.ts';
 import { chownShare } from '../../../host/owned-folder.ts';
+import { launcherOf } from '../../../host/versions/contents.ts';
 import { serveBrick, volumeSource } from '../../../storage/glusterfs.ts';
 import { copyShare, requireSameFiles } from '../../../storage/share-copy.ts';
 import { syncFolder } from '../../../util/files.ts';
@@ -16,6 +17,7 @@ import { planCluster, type ClusterLayout } from '../settings/settings.ts';
 import { findVolume } from '../share/bricks.ts';
 import { createOwnStorage, findShare, usesGluster } from '../share/choice.ts';
 import { incomingFolder, requireRoomToMigrate, switchToFolder } from '../share/migration.ts';
+import { versions } from '../versions/store.ts';
 import { removeClusterLocked } from './down.ts';
 import { checkKernel } from './host-checks.ts';
 
@@ -41,8 +43,8 @@ export function moveShareIfDue(settings: ClusterLayout, phase: Phase): Promise<v
       throw new MachineError(`cannot move the share to a folder: ${errorMessageOf(cause)}`, {
         cause,
         next:
-          'The GlusterFS bricks still have your files. Fix that cause, and repeat the command. ' +
-          'If a file cannot be read, start the cluster with release 0.8.0, which heals the bricks, and then upgrade it.',
+          'The GlusterFS bricks still have your files. Fix that cause, and repeat the command. If a file cannot be read, start the ' +
+          `cluster with its earlier release, which heals the bricks: ${launcherOf(versions.link(name))} up --name ${name}`,
       });
     }
     switchToFolder(cluster);
