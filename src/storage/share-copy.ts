@@ -21,7 +21,8 @@ const unstorableTime = /^\..\.\.t\.{6} (1[0-8]|19[0-6]|210[6-9]|21[1-9]|2[2-9])/
 
 /** Fills an empty folder, and makes it durable. Access times are kept to the second. @throws {MachineError} if a file cannot be read or written */
 export async function copyShare(source: ShareSource, target: string): Promise<void> {
-  await rsync(source, target, ['--sparse', '--atimes']);
+  // Without `--inplace`, each file would also be renamed.
+  await rsync(source, target, ['--sparse', '--atimes', '--inplace']);
   await command('sync', ['--file-system', target], { timeoutMs: Infinity });
 }
 

@@ -36,8 +36,10 @@ export async function undeployFleet(fleet: Fleet, { parts, program, withData, sa
     if (!withData) await phase('final etcd snapshot', async () => (withLogs = await saveKeys(servers)));
     const members = installed.filter(({ facts }) => record.deployment.hosts.some(({ index }) => index === facts.record?.self));
     const secretsOf = (self: number): Secrets => (controlHosts(record.deployment).some(({ index }) => index === self) ? fleet.secrets : {});
+    // The drains and the values of `scale` and `apply` end with the deployment.
+    const move = record.move && { step: record.move.step };
     await inParallel(members, ({ server, own }) =>
-      server.call('store', { ...record, state: 'stopped', serial: record.serial + 1, self: own.self }, secretsOf(own.self)),
+      server.call('store', { ...record, move, state: 'stopped', serial: record.serial + 1, self: own.self }, secretsOf(own.self)),
     );
     await phase('containers', () => tearDown(servers));
     await phase('services', () => removeParts(servers, parts));

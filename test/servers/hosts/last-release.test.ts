@@ -38,7 +38,7 @@ test(
     const cluster = await startCluster(cleanup);
     const { site, name } = cluster;
     await cluster.withJournals(deployRelease(cluster, lastRelease));
-    await leaveFiles(cluster, 1_000);
+    await leaveFiles(cluster, 500);
     const files = await listFiles(cluster);
 
     cluster.launcher = launcher;

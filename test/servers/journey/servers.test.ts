@@ -5,7 +5,7 @@ import { journey, step, type StepOptions } from '../../support/journey.ts';
 import { all } from '../../support/tags.ts';
 import { checkDatabase } from '../hosts/database-checks.ts';
 import { checkDataFolders, checkDataIsKept } from '../hosts/data-checks.ts';
-import { checkMove, deployRelease } from '../hosts/deployed-upgrade.ts';
+import { checkMove, deployRelease, smallStore } from '../hosts/deployed-upgrade.ts';
 import { checkPowerCut, checkUndeploy, readConfiguration } from '../hosts/lifecycle-checks.ts';
 import { checkOperatorCommands } from '../hosts/operator-checks.ts';
 import { checkNewShareIsTested } from '../hosts/own-storage-checks.ts';
@@ -36,7 +36,7 @@ function deployedStep(
   options?: StepOptions,
 ): void {
   const defineTest = (): void => {
-    test(title, async (t) => cluster.withJournals(check(await deployOnce(() => cluster.deploy()), t), 300));
+    test(title, async (t) => cluster.withJournals(check(await deployOnce(() => cluster.deploy(smallStore)), t), 300));
   };
   step(name, defineTest, undefined, options);
 }

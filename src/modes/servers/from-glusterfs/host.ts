@@ -5,6 +5,8 @@ import { connect, createServer } from 'node:net';
 import { join } from 'node:path';
 import { createEtcdJsonClient } from '../../../adapters/clients/etcd-json.ts';
 import { MachineError } from '../../../domain/errors.ts';
+import { withBufferedMount } from '../../../storage/ceph/buffered-mount.ts';
+import type { CephHost } from '../../../storage/ceph/host.ts';
 import { serveBrick, volumeSource, type BrickPlace } from '../../../storage/glusterfs.ts';
 import { copyShare, requireSameFiles } from '../../../storage/share-copy.ts';
 import { command } from '../../../util/process.ts';
@@ -12,7 +14,7 @@ import type { Host } from '../deployment.ts';
 import { withStore } from '../host-service/stored.ts';
 import type { Placement } from '../part.ts';
 import { infraEtcdAccess } from '../parts/etcd-access.ts';
-import { shareMount } from '../parts/host-storage.ts';
+import { cephHostOf, shareMount } from '../parts/host-storage.ts';
 import type { DeploymentRecord, Orders } from '../record.ts';
 import { brickFolder } from './plan.ts';
 
@@ -31,7 +33,7 @@ export async function moveShare(
 ): Promise<void> {
   if (move?.step !== 'files') throw new MachineError('the files have already moved');
   const { host, paths } = placement;
-  const [scratch, share] = [join(paths.run, 'move'), shareMount(paths)];
+  const [scratch, target, share] = [join(paths.run, 'move'), join(paths.run, 'move/target'), shareMount(paths)];
   const source = volumeSource(hosts.map(placeOf), scratch);
   switch (step) {
     case 'serve':
@@ -40,7 +42,10 @@ export async function moveShare(
       return;
     case 'copy':
       await command('setpriv', ['--pdeathsig=KILL', 'find', share, '-mindepth', '1', '-delete'], { timeoutMs: Infinity });
-      return copyShare(source, share);
+      return copyShare(
+        { ...source, wrapper: [...source.wrapper, ...withBufferedMount(cephHostOf(placement) as CephHost, target)] },
+        target,
+      );
     case 'compare':
       return requireSameFiles(source, share);
     case 'close':

@@ -55,7 +55,7 @@ export async function copyFiles(session: Session): Promise<void> {
   await runOn(session, 'copy', (hosts) => hosts.slice(0, 1));
 }
 
-/** Another host compares. That also makes the first host's client hand over the modes and times, which `sync` does not. */
+/** Another host compares, so that no cache of the first can hide a lost write. */
 export const compareFiles = (session: Session): Promise<void> => runOn(session, 'compare', (hosts) => hosts.slice(1, 2));
 
 export async function recordMove(session: Session): Promise<void> {

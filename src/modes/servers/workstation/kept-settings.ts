@@ -52,7 +52,7 @@ export function stillApplied(
   { state, deployment, move }: Pick<DeploymentRecord, 'state' | 'move'> & { readonly deployment: Pick<Deployment, 'applied' | 'values'> },
   values: ClusterFile['values'],
 ): Deployment['values'] {
-  return state === 'stopped' && move === undefined
+  return state === 'stopped' && move?.orders === undefined
     ? {}
     : pickValues(deployment.applied ?? {}, ({ flag }) => values[flag] === deployment.values[flag]);
 }
