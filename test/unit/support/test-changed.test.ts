@@ -40,7 +40,11 @@ test('the launcher and every command select the journeys', () => {
 
 test('a test helper selects its users, a recording its suite, and a page no cluster', () => {
   const helper = 'test/servers/hosts/deployed-upgrade.ts';
-  assert.deepEqual(withClusters(helper), ['test/servers/hosts/undeployed-releases.test.ts', 'test/servers/journey/servers.test.ts']);
+  assert.deepEqual(withClusters(helper), [
+    'test/servers/hosts/last-release.test.ts',
+    'test/servers/hosts/undeployed-releases.test.ts',
+    'test/servers/journey/servers.test.ts',
+  ]);
   assert.deepEqual(affectedBy([helper]).steps, stepsNamed(['servers']));
   assert.ok(affectedBy(['test/contract/recordings/calico/10-add/step.json']).files.includes('test/contract/cni.test.ts'));
   assert.ok(affectedBy(['docs/operations/backup.md']).files.includes('test/unit/docs/links.test.ts'));
