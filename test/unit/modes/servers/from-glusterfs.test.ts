@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import type { Part } from '../../../../src/modes/servers/part.ts';
 import { unitName } from '../../../../src/modes/servers/paths.ts';
 import { toUpgrade } from '../../../../src/modes/servers/workstation/upgrade.ts';
+import { all as allTier } from '../../../support/tags.ts';
 import { SimulatedSite, type DeployOptions } from './simulated-site.ts';
 
 const all = [1, 2, 3];
@@ -92,7 +93,7 @@ test('an interrupted move resumes with `upgrade`, and keeps the drains and the s
     assert.equal(site.orders?.commands.size, 5);
   }));
 
-test('an interrupted move resumes after an undeploy', () =>
+test('an interrupted move resumes after an undeploy', allTier, () =>
   atEveryStep(async (site) => {
     await site.undeploy(all);
     await site.deploy(all, onCeph);
