@@ -75,5 +75,7 @@ export async function* pack(folder: string, members: readonly string[]): AsyncGe
   const exit = exitOf(tar);
   yield* tar.stdout as AsyncIterable<Buffer>;
   const { exitCode, stderr } = await exit;
-  if (exitCode !== 0) throw new RegentError('REGENT_RESTORE_FAILED', `cannot read the restored files: ${stderr.trim().slice(-300)}`);
+  // 1 means that a file's times changed meanwhile. Nothing writes to these files, but CephFS updates a folder's times with a delay.
+  if (exitCode !== 0 && exitCode !== 1)
+    throw new RegentError('REGENT_RESTORE_FAILED', `cannot read the restored files: ${stderr.trim().slice(-300)}`);
 }
