@@ -1,6 +1,5 @@
 /** `status` as text: health, URL, leader and problems first, details below. */
 import type { ContainerSettings } from '../domain/changes/changes.ts';
-import { RegentError } from '../domain/errors.ts';
 import { formatEventLogEntry } from '../domain/events/event-log.ts';
 import { nameHints } from '../domain/hint.ts';
 import { nameOfTask } from '../domain/containers/find-container.ts';
@@ -16,18 +15,9 @@ import { describeShare, type Role, type StatusReport, type Versions } from '../o
 /**
  * Formats the output of `regent status`.
  * @param verbose adds raw state paths, task ids and election timing
- * @throws {RegentError} `REGENT_OLDER_CONTAINERS` for a daemon of 0.1.0, which reports no version and lacks other fields
  */
 export function statusText(report: StatusReport, verbose: boolean): string {
   const { status, url, processes, masters, zookeeper, imageMade, deployment, share, data = [] } = report;
-  if (status.version === undefined)
-    throw new RegentError(
-      'REGENT_OLDER_CONTAINERS',
-      `the cluster ${status.name} runs Regent 0.1.0, whose status this version cannot show`,
-      {
-        next: 'To upgrade it, run `./regent down`, which keeps the data, and then `./regent up`.',
-      },
-    );
   if (status.standby !== undefined)
     return [
       `Cluster   ${status.name}: standing by`,

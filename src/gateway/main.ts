@@ -18,7 +18,6 @@ import { findLocalCluster } from './local-cluster.ts';
 import { gatewayMetrics } from './metrics.ts';
 import { Proxy } from './proxy.ts';
 import { startRelay } from './relay.ts';
-import { hint } from '../domain/hint.ts';
 import { errorMessageOf } from '../domain/errors.ts';
 
 restartIfCompiled();
@@ -110,9 +109,9 @@ function signerOf(text: string): KeyObject {
 }
 
 const local = values.signer === undefined || values.pool === undefined ? findLocalCluster(name, etcd) : null;
-const access = { ...local?.options, ...values };
+const access = { ...local, ...values };
 const { signer, pool } = access;
-if (pool === undefined || (signer === undefined && local?.isUnsigned !== true))
+if (pool === undefined || signer === undefined)
   refuse(
     `--${signer === undefined ? 'signer' : 'pool'} is missing: a forged route could send users and their tokens to another server.\n` +
       'Add --signer=KEY (the "signer" field of the log line "daemon started") and --pool=CIDR (the Calico pool of the containers), ' +
@@ -144,7 +143,7 @@ const files = [certFile, keyFile, access['etcd-ca'], access['etcd-cert'], access
 await cacheUserFiles({ required: files }, log);
 const tls = readTls();
 const endpoints = {
-  endpoints: (local?.options.etcd ?? etcd).split(','),
+  endpoints: (local?.etcd ?? etcd).split(','),
   ca: access['etcd-ca'],
   cert: access['etcd-cert'],
   key: access['etcd-key'],
@@ -179,7 +178,7 @@ let routedAddress: string | undefined;
 const follower = new RouteFollower({
   endpoints,
   clusterName: name,
-  signer: signer === undefined ? 'unsigned' : signerOf(signer),
+  signer: signerOf(signer),
   pool: networksOf(pool),
   id: values.id,
   leaseTtlSeconds: 3,
@@ -218,7 +217,6 @@ proxy.server.on('error', (error) => {
 });
 listenForHandover(proxy.server, { port, host: address, backlog }, process.env['GATEWAY_HANDOVER_FILE'], () => {
   log('listening', { listen });
-  if (signer === undefined) log(`this cluster does not sign its routes; run ${hint('upgrade', name)}`);
   follower.start();
   void gate?.directory.start();
 });

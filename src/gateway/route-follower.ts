@@ -23,8 +23,8 @@ import { requestLeaseProof } from './lease-proof.ts';
 export interface FollowerOptions {
   readonly endpoints: EtcdServers;
   readonly clusterName: string;
-  /** The public key that routes are signed with; `unsigned` only for a running cluster of a release that did not sign them. */
-  readonly signer: KeyObject | 'unsigned';
+  /** The public key that routes are signed with. */
+  readonly signer: KeyObject;
   /** The containers' address pool. A route to any other address is rejected. */
   readonly pool: BlockList;
   readonly id: string;
@@ -60,7 +60,7 @@ export class RouteFollower {
 
   #readRoute(value: string): JupyterRoute | null {
     const { signer, pool } = this.#options;
-    const route = parseRoute(signer === 'unsigned' ? value : (readSigned(signer, this.#key, value) ?? ''));
+    const route = parseRoute(readSigned(signer, this.#key, value) ?? '');
     return route === null || route.container === null || pool.check(route.address) ? route : null;
   }
 

@@ -1,9 +1,9 @@
-/** Stands in for /run/regent, which only root can write and which real clusters use. A child process gets its files through `--import`. */
+/** Stands in for /run/regent, which only root can write and which real clusters use. A child process loads it through `--import`. */
 import fs from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
 
 /** By path under /run/regent. */
-export const localFiles = new Map(Object.entries(JSON.parse(process.env['LOCAL_FILES'] ?? '{}') as Record<string, string>));
+export const localFiles = new Map<string, string>();
 
 const folder = '/run/regent/';
 const { readFileSync } = fs;

@@ -20,8 +20,7 @@ after(() => folder.remove());
 const [signerFlag, poolFlag] = [`--signer=${signer}`, '--pool=127.0.0.0/8'];
 const routeKey = '/regent/c/exposure';
 
-/** @param localFiles the files in /run/regent, given the etcd's URL */
-async function gateway(t: TestContext, args: readonly string[], localFiles: (etcd: string) => object = () => ({})) {
+async function gateway(t: TestContext, args: readonly string[]) {
   const etcd = await FakeEtcd.start();
   const jupyter = createServer((_, response) => response.end('from Jupyter'));
   const route = { epoch: 1, container: 'a', address: '127.0.0.1', port: await listening(jupyter) };
@@ -37,7 +36,7 @@ async function gateway(t: TestContext, args: readonly string[], localFiles: (etc
       `--listen=127.0.0.1:${port}`,
       ...args,
     ],
-    { env: { ...process.env, NODE_COMPILE_CACHE: join(folder.path, 'cache'), LOCAL_FILES: JSON.stringify(localFiles(etcd.url)) } },
+    { env: { ...process.env, NODE_COMPILE_CACHE: join(folder.path, 'cache') } },
   );
   t.after(async () => {
     program.child.kill('SIGKILL');
@@ -58,7 +57,6 @@ test('the gateway restarts from its compile cache, logs each route, survives SIG
   etcd.put(routeKey, signedFor('c', route));
   await logs(/"epoch":1,"container":"a".*"event":"open"/);
   assert.match(output(), new RegExp(`^(process started\n){2}.*"listen":"127.0.0.1:${port}","event":"listening"`));
-  assert.doesNotMatch(output(), /does not sign/);
   child.kill('SIGHUP');
   const accepted = once(new WebSocketServer({ server: jupyter }), 'connection');
   const client = new WebSocket(`ws://127.0.0.1:${port}`);
@@ -84,16 +82,10 @@ test('an incomplete command line is refused with its reason', async (t) => {
   }
 });
 
-test('a local cluster that does not sign its routes is followed with a warning, unless a signer is given', async (t) => {
-  const files = (etcd: string) => ({ 'c/rig.json': JSON.stringify({ infraEtcd: [etcd], pool: '127.0.0.0/8' }) });
-  for (const [args, outcome] of [
-    [[poolFlag], /does not sign its routes[^]*"event":"open"/],
-    [[signerFlag], /refused: the route is not signed/],
-  ] as const) {
-    const { etcd, route, logs } = await gateway(t, args, files);
-    etcd.put(routeKey, JSON.stringify(route));
-    await logs(outcome);
-  }
+test('a route without a signature is refused', async (t) => {
+  const { etcd, route, logs } = await gateway(t, [signerFlag, poolFlag]);
+  etcd.put(routeKey, JSON.stringify(route));
+  await logs(/refused: the route is not signed/);
 });
 
 test('the gateway serves its relay and metrics, and on SIGTERM stops listening before it revokes its lease', async (t) => {

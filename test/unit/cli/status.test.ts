@@ -44,11 +44,6 @@ function text(status: Partial<ClusterStatus>, host: Partial<StatusReport> = {}, 
   return statusText({ ...quiet, status: { ...healthy, ...status }, ...host }, verbose);
 }
 
-test('the status of a daemon of 0.1.0 is refused, with the steps that upgrade it', () => {
-  const { version: _version, electionTimes: _times, snapshots: _snapshots, starved: _starved, ...early } = healthy;
-  assert.throws(() => text({}, { status: early }), { code: 'REGENT_OLDER_CONTAINERS', message: /0\.1\.0/, next: /down.*up/ });
-});
-
 test('status opens with health, URL and leader', () => {
   assert.match(text({}), /^Cluster +ops: healthy\nJupyter +https:\/\/lab:8888\/lab\nLeader +ops-0 on agent2\n\nNAME/);
   assert.match(text({ whole: false }), /ops: degraded/);
