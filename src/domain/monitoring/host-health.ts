@@ -148,11 +148,16 @@ const inGib = (bytes: number): string => (bytes / 1_024 ** 3).toFixed(1);
 export const describeSpace = ({ totalBytes, freeBytes }: NonNullable<HostReport['space']>): string =>
   `${inGib(freeBytes)} of ${inGib(totalBytes)} GiB free`;
 
+/** `null` while at least 15 % are free. */
+export function spaceShortage(space: HostReport['space'] | null): string | null {
+  if (space == null || space.freeBytes >= 0.15 * space.totalBytes) return null;
+  return `the shared storage is ${space.freeBytes === 0 ? 'full, so saves fail' : 'almost full'}: ${describeSpace(space)}`;
+}
+
 export function spaceProblems(deployment: DeploymentStatus): readonly HostProblem[] {
-  const space = spaceOf(deployment);
-  if (space === undefined || space.freeBytes >= 0.15 * space.totalBytes) return [];
-  const message = `the shared storage is ${space.freeBytes === 0 ? 'full, so saves fail' : 'almost full'}: ${describeSpace(space)}`;
-  return [{ message, fix: 'Delete files, or raise storage-size in the cluster file and deploy again.', costsRedundancy: false }];
+  const message = spaceShortage(spaceOf(deployment));
+  const fix = 'Delete files, or raise storage-size in the cluster file and deploy again.';
+  return message === null ? [] : [{ message, fix, costsRedundancy: false }];
 }
 
 function placementProblems(voters: readonly Placed[]): readonly HostProblem[] {

@@ -1,6 +1,7 @@
 /** CephFS as the share, with a replica on each of the first three agents. */
 import { mkdirSync } from 'node:fs';
 import { hint } from '../../../../domain/hint.ts';
+import { spaceShortage } from '../../../../domain/monitoring/host-health.ts';
 import type { PartState } from '../../../../domain/monitoring/part-state.ts';
 import { replicaCount } from '../../../../storage/ceph/host.ts';
 import type { Space } from '../../../../storage/storage.ts';
@@ -9,8 +10,6 @@ import { servicePid } from '../../host/services.ts';
 import type { Share } from '../share.ts';
 import { planCeph, writeCephRecord, type CephRecord } from './record.ts';
 import { addCephServices, serviceOn, startCeph, storageOn } from './services.ts';
-
-const leastFreeShare = 0.1;
 
 export function cephShare(cluster: LocalCluster): Share {
   const { name, agents, storageSize, stateDir } = cluster;
@@ -46,7 +45,7 @@ async function replicaState(cluster: LocalCluster, agent: LocalAgent): Promise<P
 }
 
 function spaceWarnings(name: string, space: Space | null): readonly string[] {
-  if (space === null || space.freeBytes >= leastFreeShare * space.totalBytes) return [];
+  const shortage = spaceShortage(space);
   const grow = `${hint('down', name)} and ${hint('up --storage-size SIZE', name)}`;
-  return [`shared storage: only ${Math.floor(space.freeBytes / 1024 ** 2)} MiB are free. Delete files, or grow it with ${grow}`];
+  return shortage === null ? [] : [`${shortage}. Delete files, or grow it with ${grow}`];
 }
