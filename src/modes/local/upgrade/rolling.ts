@@ -25,7 +25,7 @@ import {
 } from '../change/services.ts';
 import { prepareSpareGateway, switchGateway } from '../change/switch-gateway.ts';
 import { adoptNewDefaults, outdatedConfigFile } from './new-defaults.ts';
-import { readServiceFiles, serviceGroups, switchInfraEtcd } from './service-files.ts';
+import { readServiceFiles, selectVersion, serviceGroups, switchInfraEtcd } from './service-files.ts';
 import { commandVersion, isCommandInCopy } from '../../../host/versions/manifest.ts';
 import { versions } from '../versions/store.ts';
 import { cacheDirectory, nodeImage, packagesOf } from '../../../host/image/image.ts';
@@ -108,7 +108,7 @@ function upgradeSteps(cluster: LocalCluster, record: UpgradeRecord, start: Start
 
   async function commit(): Promise<void> {
     await whileUp(name, async () => {
-      versions.select(name, record.to);
+      selectVersion(cluster, record.to);
       writeDescription(upgraded);
       writeConfig(name, { ...gatherSettings({ config: configPath(name) }, {}, { isGenerated: true }), image: upgraded.image });
       await switchInfraEtcd(upgraded, wanted);

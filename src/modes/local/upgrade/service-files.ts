@@ -1,7 +1,8 @@
 /** The services that an upgrade moves to another versioned copy. Containers, Docker and Ceph keep running. */
-import { readdirSync, readFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { isEmbeddedCalico } from '../../../host/calico.ts';
+import { linkOldPaths } from '../../../host/versions/paths-0.8.0.ts';
 import { tryCommand } from '../../../util/process.ts';
 import { agentFolders } from '../agents/agent-mounts.ts';
 import { localInfraEtcd } from '../control-plane/control-plane.ts';
@@ -9,6 +10,7 @@ import { adoptUnsyncedCopy } from '../control-plane/infra-etcd-snapshot.ts';
 import { servicesFolder, type LocalCluster } from '../description.ts';
 import { isDaemon, serviceNames, servicePid } from '../host/services.ts';
 import type { LocalSettings } from '../settings/settings.ts';
+import { versions, type VersionStore } from '../versions/store.ts';
 import type { UpgradeRecord } from './record.ts';
 import { restartService } from '../change/services.ts';
 
@@ -37,6 +39,12 @@ export function readServiceFiles(cluster: LocalCluster): UpgradeRecord['previous
     ...folders.flatMap((folder) => readdirSync(folder).map((file) => join(folder, file))),
   ];
   return Object.fromEntries(files.map((file) => [file, readFileSync(file, 'utf8')]));
+}
+
+/** Makes a copy the cluster's current one. The data folders' service starts through that link, so the path in its script must stay valid. */
+export function selectVersion(cluster: Pick<LocalCluster, 'name' | 'runDir'>, id: string, store: VersionStore = versions): void {
+  linkOldPaths(store.path(id), [join(servicesFolder(cluster), 'data/run')].filter(existsSync));
+  store.select(cluster.name, id);
 }
 
 /** The route depends on the infra etcd, so it restarts only if its executable or flags differ. */

@@ -5,6 +5,7 @@ import { dirname, join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { idOf } from '../../../../src/host/versions/contents.ts';
 import { VersionStore } from '../../../../src/modes/local/versions/store.ts';
+import { selectVersion } from '../../../../src/modes/local/upgrade/service-files.ts';
 import { readManifest } from '../../../../src/host/versions/manifest.ts';
 
 function setUp(context: TestContext) {
@@ -92,4 +93,19 @@ test('a copy from before a reboot is replaced if it was never synced', async (co
   writeFileSync(join(copy, 'src/main.ts'), '');
   await add('a');
   assert.equal(readFileSync(join(copy, 'src/main.ts'), 'utf8'), 'original');
+});
+
+test("the data folders' service can restart as soon as an upgrade has selected the new copy", async (context) => {
+  const { state, store, write, add } = setUp(context);
+  write('src/bin/keep_data_folders.py', 'the service');
+  const id = await add('a');
+  const cluster = { name: 'a', runDir: join(state, 'run') };
+  const script = join(store.link('a'), 'src/provision/data-folders/keep_mounted.py');
+  selectVersion(cluster, id, store);
+  assert.equal(existsSync(script), false, 'a cluster without data folders needs no link');
+  mkdirSync(join(cluster.runDir, 'service/data'), { recursive: true });
+  writeFileSync(join(cluster.runDir, 'service/data/run'), `exec /usr/bin/env python3 -BES -Xutf8 ${script}\n`);
+  selectVersion(cluster, id, store);
+  assert.equal(readFileSync(script, 'utf8'), 'the service');
+  assert.equal(idOf(store.path(id)), id);
 });
