@@ -1,6 +1,6 @@
 /** Felix and the CNI plugin without Kubernetes. The same settings serve Calico and the embedded stand-in. */
 import { join } from 'node:path';
-import type { EtcdAccess } from '../adapters/calico/datastore.ts';
+import type { EtcdAccess } from '../adapters/clients/etcd-json.ts';
 import { binPath, nodeEnvironment, type Environment, type Program, type Runtime } from './program.ts';
 import { pathsOf } from './versions/paths-0.8.0.ts';
 

@@ -1,4 +1,4 @@
-import { accessOf, endpointsOf, type EtcdServers } from '../adapters/calico/datastore.ts';
+import { accessOf, endpointsOf, type EtcdServers } from '../adapters/clients/etcd-json.ts';
 import { gatewayMetricsFlags } from '../domain/monitoring/metrics-ports.ts';
 import type { Settings } from '../domain/settings.ts';
 import { flags, regentProgram, type Program, type Runtime } from './program.ts';

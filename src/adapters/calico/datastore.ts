@@ -40,8 +40,6 @@ export interface CalicoEndpoint {
   readonly addresses: readonly string[];
 }
 
-export { accessOf, endpointsOf, type EtcdAccess, type EtcdServers } from '../clients/etcd-json.ts';
-
 export interface CalicoDatastore {
   answers(): Promise<boolean>;
   /** Deletes all of Calico's keys. */

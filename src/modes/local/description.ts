@@ -1,7 +1,7 @@
 /** The description of a local cluster (rig.json). Code outside `src/modes/local` learns the cluster's layout only from it. */
 import { mkdirSync } from 'node:fs';
 import { join, relative } from 'node:path';
-import type { EtcdServers } from '../../adapters/calico/datastore.ts';
+import type { EtcdServers } from '../../adapters/clients/etcd-json.ts';
 import { RegentError } from '../../domain/errors.ts';
 import { formats, requireKnownFormat, withCeph, withFolder, withStorage } from '../../domain/formats.ts';
 import { isClusterName } from '../../domain/settings.ts';

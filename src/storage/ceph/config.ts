@@ -1,6 +1,7 @@
 /** Ceph's configuration. The share's guarantees rest on these values, so repeat the fault tests after any change. */
 import { join } from 'node:path';
-import { daemonPorts, keyringFile, monitorAddress, replicaCount, replicasOf, socketFile, type CephHost } from './host.ts';
+import { daemonPorts } from '../../domain/storage/ports.ts';
+import { keyringFile, monitorAddress, replicaCount, replicasOf, socketFile, type CephHost } from './host.ts';
 
 /** Above this share of a store, writes fail. The rest is for its database, and for the writes that deleting needs. */
 export const fullRatio = 0.8;

@@ -2,8 +2,6 @@
 import { join } from 'node:path';
 import { monitorPort } from '../../domain/storage/ports.ts';
 
-export { daemonPorts, keeperPort, monitorPort } from '../../domain/storage/ports.ts';
-
 export const replicaCount = 3;
 
 export interface CephMember {

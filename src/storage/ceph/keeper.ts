@@ -5,13 +5,14 @@ import { join } from 'node:path';
 import { createActor } from 'xstate';
 import { composeFencing, keeperReportOf } from '../../composition.ts';
 import { watchedBy, type Answer, type KeeperReport, type Member } from '../../domain/storage/fencing.ts';
+import { keeperPort } from '../../domain/storage/ports.ts';
 import type { Admission, Fence, Round, StorageHost } from '../../ports/storage-host.ts';
 import { attempt } from '../../util/attempt.ts';
 import { replaceFile, tryRead } from '../../util/files.ts';
 import type { Space } from '../storage.ts';
 import { askCluster, askProgram } from './commands.ts';
 import { measureStore } from './health.ts';
-import { daemonName, keeperPort, replicasOf, spaceFile, type CephHost, type CephMember, type ServiceKind } from './host.ts';
+import { daemonName, replicasOf, spaceFile, type CephHost, type CephMember, type ServiceKind } from './host.ts';
 
 /** Less than `storageRoundMs`. */
 const answerTimeoutMs = 400;

@@ -4,7 +4,7 @@
  */
 import { existsSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { endpointsOf, accessOf, type EtcdServers } from '../../../adapters/calico/datastore.ts';
+import { endpointsOf, accessOf, type EtcdServers } from '../../../adapters/clients/etcd-json.ts';
 import { MachineError } from '../../../domain/errors.ts';
 import { syncFolder } from '../../../util/files.ts';
 import { command, tryCommand } from '../../../util/process.ts';

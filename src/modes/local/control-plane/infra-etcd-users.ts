@@ -5,7 +5,7 @@
 import { randomBytes } from 'node:crypto';
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import type { EtcdServers } from '../../../adapters/calico/datastore.ts';
+import type { EtcdServers } from '../../../adapters/clients/etcd-json.ts';
 import { isWrongPassword, setEtcdUsers, type EtcdUser } from '../../../adapters/store/etcd-users.ts';
 import { infraUsers, permissionsOf, type InfraUser } from '../../../host/infra-etcd.ts';
 import { command } from '../../../util/process.ts';

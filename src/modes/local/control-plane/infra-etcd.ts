@@ -2,7 +2,7 @@
 import { existsSync, mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { issueCertificate, makeTlsAuthority } from '../../../adapters/tls/authority.ts';
-import type { EtcdAccess } from '../../../adapters/calico/datastore.ts';
+import type { EtcdAccess } from '../../../adapters/clients/etcd-json.ts';
 import { infraClientUrl, type InfraEtcd, type InfraUser } from '../../../host/infra-etcd.ts';
 import type { LocalCluster } from '../description.ts';
 import { loginFile } from './infra-etcd-users.ts';

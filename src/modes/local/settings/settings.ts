@@ -16,7 +16,7 @@ import {
   type NotebookDir,
   type StorageFolder,
 } from '../description.ts';
-import { accessOf } from '../../../adapters/calico/datastore.ts';
+import { accessOf } from '../../../adapters/clients/etcd-json.ts';
 import { infraEtcdOf } from '../control-plane/infra-etcd.ts';
 import { findShare, type ShareChoice } from '../share/choice.ts';
 import { zooKeeperServers } from '../control-plane/zookeeper.ts';

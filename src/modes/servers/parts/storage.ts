@@ -1,8 +1,9 @@
 /** CephFS, with a replica on each control host and a keeper on every host. The part `share` mounts it. */
 import { globSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
+import { keeperPort, monitorPort } from '../../../domain/storage/ports.ts';
 import { lowMemoryFlags, regentProgram } from '../../../host/program.ts';
-import { hostFile, keeperPort, monitorPort, type CephHost } from '../../../storage/ceph/host.ts';
+import { hostFile, type CephHost } from '../../../storage/ceph/host.ts';
 import { createKeys } from '../../../storage/ceph/keys.ts';
 import { isControlHost } from '../deployment.ts';
 import type { Part, Placement } from '../part.ts';
