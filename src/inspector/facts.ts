@@ -19,7 +19,7 @@ export const gapCodes = { takeover: 'recording.takeover', omitted: 'recording.om
 export interface ClusterFacts {
   readonly name: string;
   readonly size: number;
-  /** The number of voters in etcd's member list. Absent while that is unknown, and in earlier releases. */
+  /** The number of voters in etcd's member list. Absent while that is unknown. */
   readonly voters?: number;
   /** State path of the cluster's statechart. */
   readonly state: string;
@@ -30,7 +30,7 @@ export interface ClusterFacts {
   readonly frameworkId: string | null;
   /** Element k is the id of the task that has the hostname NAME-k. */
   readonly names: readonly (string | null)[];
-  /** The hostnames by which the page calls the current and recent containers (display-names.ts). Absent in earlier releases. */
+  /** The hostnames by which the page calls the current and recent containers (display-names.ts). A recording may lack them. */
   readonly displayNames?: HostnamesByTask;
   readonly leader: { readonly taskId: string; readonly memberId: string; readonly raftTerm: string } | null;
   readonly exposure: { readonly epoch: number; readonly container: string | null };
@@ -54,7 +54,7 @@ export interface ClusterFacts {
   readonly waits?: readonly string[];
   /** One message for each unresponsive member, resource shortage and etcd alarm. */
   readonly waitingFor: readonly string[];
-  /** `waitingFor` without the unresponsive members. Absent in recordings of earlier releases. */
+  /** `waitingFor` without the unresponsive members. A recording may lack it. */
   readonly blockers?: readonly string[];
   /** The latest failover that this daemon measured. */
   readonly failover?: Failover;
@@ -64,7 +64,7 @@ export interface AgentFacts {
   readonly hostname: string;
   /** Why placement avoids this agent (failed launches or a drain). Absent if it does not. */
   readonly distrusted?: string;
-  /** Present if the agent stopped responding, and has shown no sign of life since. Absent in earlier releases. */
+  /** Present if the agent stopped responding, and has shown no sign of life since. */
   readonly isUnreachable?: true;
 }
 
@@ -74,14 +74,14 @@ export interface ContainerFacts {
   /** The session id of the actor that manages this container. */
   readonly sessionId: SessionId | null;
   readonly name: string | null;
-  /** Its display name, slot and incarnation. Absent in earlier releases. */
+  /** Its display name, slot and incarnation. A recording may lack it. */
   readonly label?: string;
   /** One of `wanted`, `launching`, `provisioning`, `joining`, `member`, `outOfReach`, `condemned` and `lost`. */
   readonly phase: string;
   /** State path of its statechart. */
   readonly state: string;
   readonly tags: readonly ContainerTag[];
-  /** The labels of that state. Absent in recordings of earlier releases. */
+  /** The labels of that state. A recording may lack them. */
   readonly words?: StateWords;
   readonly sinceMs: Millis;
   readonly agentId: string | null;
@@ -93,7 +93,7 @@ export interface ContainerFacts {
   readonly replaces: string | null;
   /** How long its etcd waits for a CPU, in milliseconds per second. Present only while etcd is starved of CPU. */
   readonly cpuWaitMsPerS?: number;
-  /** Absent while unknown, and for an image of an earlier release. */
+  /** Absent while unknown. */
   readonly kernels?: readonly { readonly id: string; readonly notebook: string | null; readonly busy: boolean }[];
   /** The reason that the container's statechart recorded for its state. Empty if there is none. */
   readonly why: string;

@@ -26,7 +26,7 @@ export interface LaunchIntent {
   readonly etcdStarted: boolean;
   /** The `--initial-cluster` value with which its etcd was started; `null` before the start. */
   readonly initialCluster: string | null;
-  /** Absent if an earlier release launched the task. */
+  /** A stored intent may lack it. */
   readonly spec?: ContainerSpec;
 }
 

@@ -58,7 +58,7 @@ export async function translateAccounts(
   { settings, folderAccounts }: Pick<ClusterState, 'settings' | 'folderAccounts'>,
   folder: FolderIds,
 ): Promise<IdTranslation> {
-  // The accounts of a share are not the host's, and releases up to 0.6.0 recorded no names.
+  // The accounts of a share are not the host's, and a backup of a notebook folder may lack the names.
   if (folderAccounts === undefined)
     return { ...noAccounts, missing: [], inheritsAcl: true, ...('notebook-dir' in settings && { ignoresOwners: true }) };
   const ids: Record<AccountKind, Record<string, number>> = { users: {}, groups: {} };

@@ -119,7 +119,7 @@ function openStaging(path: string): (Disposable & { readonly path: string }) | n
   return null;
 }
 
-/** Root deletes only what `stage` creates. The rest is removed with the owner's rights, such as the staging folder of release 0.6.0. */
+/** Root deletes only what `stage` creates. The rest is removed with the owner's rights, such as a staging folder that the user owns. */
 async function removeStaging({ path, uid, gid }: UserFolder, name: string): Promise<void> {
   using staging = openStaging(join(path, name));
   if (staging !== null) await run('rm', ['-rf', '--one-file-system', 'archive', notebooksMember], { cwd: staging.path });

@@ -80,7 +80,7 @@ export function collectCalico(etcd: EtcdJsonClient, options: CollectorOptions & 
       }
     }
   };
-  /** Re-reads the blocks, because an earlier release in the same poll may have changed them. Returns false on a write conflict. */
+  /** Re-reads the blocks, because this poll may already have released addresses in them. Returns false on a write conflict. */
   const releaseRecords = async ({ parts, handles }: ContainerRecords): Promise<boolean> => {
     const read = await Promise.all(parts.filter(({ key }) => key.startsWith(blockPrefix)).map(({ key }) => etcd.get(key)));
     const blocks = read.filter((found) => found !== null);

@@ -37,7 +37,7 @@ export async function readPolicies(etcd: EtcdJsonClient): Promise<Policies> {
 }
 
 /**
- * Earlier releases left the prefix out of the name, so Calico's migration may have moved their policy to another key. One transaction
+ * A stored policy may lack the prefix in its name, and Calico's migration may then have moved it to another key. One transaction
  * renames either form, which keeps the policy in force.
  *
  * @param existing what happens to the rules of an existing policy

@@ -111,5 +111,5 @@ export function createTrust({ clusterName, names, authority, now = Date.now }: T
   };
 }
 
-/** An earlier release issued certificates with these key ids and neither serial nor expiry, so they are revoked by id. */
+/** Certificates with these key ids have neither serial nor expiry, so they are revoked by id. */
 const legacyCertificateKinds = ['user', 'host'];

@@ -11,7 +11,7 @@ export function createSecretStore(connection: StoreConnection, { write }: Fenced
   /** Only the first attempt, at the daemon's start, may wait for the key file's mount. */
   let hasTriedMark = false;
 
-  /** Returns the encryption key. First migrates any unbound secrets of an earlier release, in one transaction. */
+  /** Returns the encryption key. First migrates any unbound secrets, in one transaction. */
   async function sealingKey(): Promise<SealingKey> {
     await checkFormat();
     for (;;) {

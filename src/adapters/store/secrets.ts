@@ -10,7 +10,7 @@ import { isText } from './values.ts';
 
 const nonceBytes = 12;
 const tagBytes = 16;
-/** `bound:KEY_ID:BASE64`. An unbound secret of an earlier release is plain base64, which contains no colon. */
+/** `bound:KEY_ID:BASE64`. An unbound secret is plain base64, which contains no colon. */
 const boundForm = /^bound:([0-9a-f]{8}):([A-Za-z0-9+/]+=*)$/;
 
 /** Identifies a secret by cluster and name. */

@@ -16,7 +16,7 @@ import { isRecord } from '../../util/json.ts';
 export interface Holder {
   readonly daemonId: string;
   readonly pid: number;
-  /** Absent up to 0.7.0. */
+  /** A stored value may lack it. */
   readonly host?: string;
   readonly bootId: string;
   /** The process's start time in clock ticks since boot, which distinguishes it from a later process with the same pid. */
@@ -84,7 +84,7 @@ export const parseCommands: Parser<StoredCommands> = (value) =>
     (isRecord(value['kernelWaitsMs']) && Object.values(value['kernelWaitsMs']).every(isKernelWaitMs))) &&
   typeof (value['egress'] ?? '') === 'string' &&
   (value['size'] == null || isSize(value['size']))
-    ? // Earlier releases stored no `size`.
+    ? // A stored value may lack `size`.
       ({ size: null, ...value } as unknown as StoredCommands)
     : undefined;
 
@@ -99,7 +99,7 @@ export const parseIntent: Parser<LaunchIntent> = (value) =>
   typeof value['etcdStarted'] === 'boolean' &&
   (value['spec'] === undefined || isSpec(value['spec'])) &&
   (value['initialCluster'] == null || isText(value['initialCluster']))
-    ? // Earlier releases stored no `initialCluster`.
+    ? // A stored value may lack `initialCluster`.
       ({ initialCluster: null, ...value } as unknown as LaunchIntent)
     : undefined;
 

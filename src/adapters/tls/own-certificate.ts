@@ -36,7 +36,7 @@ export function makeCertificate(folder: string, clusterName: string, names: read
   return ownCertificate(folder);
 }
 
-/** `replaced`: the series is used up, or an earlier release created none, so clients must import a new CA. */
+/** `replaced`: the series is used up, or the stored certificate has none, so clients must import a new CA. */
 export type Renewal = 'unchanged' | 'renewed' | 'replaced';
 
 /** Renews the certificate in its last 30 days. Never touches one that Regent did not issue for this cluster. */

@@ -35,7 +35,7 @@ export async function printHistory({ name, api }: Cluster, output: Output): Prom
 
 const isWithin = ({ atMs }: Failover, { startMs, downtimeMs }: Outage): boolean => atMs >= startMs - 1 && atMs <= startMs + downtimeMs;
 
-/** Stands in for a failover whose incident is no longer stored, or has no outages because an earlier release stored it. */
+/** Stands in for a failover whose incident is no longer stored, or was stored without outages. */
 function outageOf(name: string, { atMs, cause, causeCode, from, downtimeMs, isLowerBound }: Failover): Outage {
   const fault = { atMs, code: causeCode, sentence: cause, hostnames: { [from.taskId]: nameAt(name, 0) }, agents: {} };
   return { startMs: atMs, downtimeMs, isLowerBound, cause: fault, daemonWaitMs: 0 };

@@ -171,7 +171,7 @@ function jobText(job: DescribedJob): string {
   return `${settings}\n\n${rows.length === 0 ? 'No runs.' : table([['RUN', 'DUE', 'STATUS', 'TOOK', 'RESULT', 'REASON'], ...rows])}`;
 }
 
-/** Returns the parameters whose types have changed since 0.5.0 stored the job. */
+/** Returns the parameters whose types differ by the current rules, for a job without `rulesVersion`. */
 async function typeWarningsOf(api: ApiClient, job: DescribedJob): Promise<readonly string[]> {
   if (job.rulesVersion !== undefined || Object.keys(job.parameters).length === 0) return [];
   return api.call(jobRoutes.check, { job: job.name }).then(

@@ -22,7 +22,7 @@ interface Index {
   readonly written?: { readonly sinceMs: number; readonly bytes: number };
   /** The containers that were called NAME-0 at the last write, so that the next daemon keeps their labels. */
   readonly shownAsLeader?: readonly string[];
-  /** Whether the daemon that wrote last was stopping on request. Absent if it was of 0.7.0 or earlier. */
+  /** Whether the daemon that wrote last was stopping on request. Absent if that is unknown. */
   readonly isStopRequested?: boolean;
 }
 

@@ -1,6 +1,6 @@
 /**
  * Turns a stored incident into one feed. Its parts may come from several daemons, each with its own sequence numbers and actor ids. A gap
- * between two parts becomes ordinary events, so that the result is a plain recording, which earlier releases open too.
+ * between two parts becomes ordinary events, so that the result is a plain recording.
  */
 import { createFeed, type Feed, type NewEvent } from '#inspector/feed.ts';
 import type { FeedEvent, Json, KeyFrame, MachineDefinition, RecordingHeader } from '#inspector/feed-format.ts';
@@ -33,7 +33,7 @@ export async function replayOf(incident: Incident, stored: Buffer): Promise<Feed
 function begin(incident: Incident, header: RecordingHeader, frame: KeyFrame): JoinedFeed {
   const atMs = incident.startMs - baselineLeadMs;
   if (incident.hasGap && frame.atMs >= incident.startMs && !isQuiet(frame.facts)) {
-    // The lost daemon left nothing, as one of an earlier release does.
+    // The lost daemon left no recording.
     const joined = new JoinedFeed(incident, { ...header, run: '' }, frameOf({ ...emptyState(), atMs }));
     joined.resumeAt(header, frame);
     return joined;

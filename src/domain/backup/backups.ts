@@ -13,7 +13,7 @@ export interface Backup {
   readonly atMs: number;
   /** The size before deduplication and compression. */
   readonly bytes: number;
-  /** Whether the schedule took it. Releases up to 0.8.0 did not record that. */
+  /** Whether the schedule took it. Absent if the backup does not record that. */
   readonly isScheduled?: boolean;
 }
 

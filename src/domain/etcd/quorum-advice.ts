@@ -28,7 +28,7 @@ export function quorumLossOf(situation: Situation, survey: RecoverySurvey | null
 
 /**
  * Returns the operator's steps after a quorum loss.
- * @param loss `undefined` for a daemon of an earlier release, which does not report it
+ * @param loss `undefined` if the daemon does not report it
  */
 export function adviceFor(loss: QuorumLoss | undefined, nameOf = (taskId: string): string => taskId): Advice {
   if (loss?.isProvisional === true)
@@ -62,6 +62,6 @@ export function adviceFor(loss: QuorumLoss | undefined, nameOf = (taskId: string
   };
 }
 
-/** Whether `recover` applies. A daemon of an earlier release reports only its state. */
+/** Whether `recover` applies. A daemon may report only its state. */
 export const isQuorumLost = ({ tags, quorumLoss }: { readonly tags: readonly ClusterTag[]; readonly quorumLoss?: QuorumLoss }): boolean =>
   quorumLoss !== undefined || tags.includes('quorumLost');

@@ -44,7 +44,7 @@ export interface Job extends JobDefinition {
   readonly isOwnerDemoted?: true;
   /** The first due time that has no record. Only an edit decreases it, and never to `throughMs`, so no time is due twice. */
   readonly nextMs: number | null;
-  /** Due times up to this one may have started. It outlasts their records, and 0.5.0 does not store it. */
+  /** Due times up to this one may have started. It outlasts their records. A stored job may lack it. */
   readonly throughMs?: number;
   /** Oldest first. */
   readonly runs: readonly JobRun[];

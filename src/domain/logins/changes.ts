@@ -79,7 +79,7 @@ export function addUser(logins: Logins, { name, role, invitation, isLocal = fals
   const removed = logins.removed.filter((each) => each !== removal && (each.subject === null || each.subject !== removal?.subject));
   const rest = { ...logins, removed };
   const account = { ...blank, name, stamp, ...existing, role };
-  // Release 0.5.0 did not record whether a removed account was local.
+  // A stored removal may not say whether the account was local.
   const wasLocal = removal === undefined ? existing === undefined : (removal.isLocal ?? removal.subject === null);
   if (isLocal || wasLocal || logins.config?.oidc == null)
     return withAccount(rest, { ...account, isLocal: true, isPending: undefined, invitation });

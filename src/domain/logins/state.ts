@@ -24,7 +24,7 @@ export interface Grant {
 /** What the provider last reported. Only the groups that the allow-list names are kept. */
 interface SsoLink extends Membership {
   readonly subject: string;
-  /** Absent after a suspension, a change of the client, or a sign-on before 0.9.0. */
+  /** Absent after a suspension, a change of the client, or a sign-on that did not store it. */
   readonly grant?: Grant | undefined;
   /** The provider no longer confirms the user, who has no access until the next single sign-on. */
   readonly isSuspended?: true;

@@ -31,7 +31,7 @@ export interface Failover {
   readonly isLowerBound: boolean;
   /**
    * An upper bound of the time that the fault went unnoticed: from the last successful probe until `atMs`. It is not part of the downtime.
-   * `null` if this daemon made no such probe. Like `phases`, it is absent from entries of earlier releases.
+   * `null` if this daemon made no such probe. Like `phases`, it may be absent from a stored entry.
    */
   readonly detectionMs?: number | null;
   readonly phases?: Phases;

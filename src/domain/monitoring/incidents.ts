@@ -38,7 +38,7 @@ export interface Incident {
   readonly hostnames: HostnamesByTask;
   /** The sum over its outages. */
   readonly downtimeMs: number;
-  /** Oldest first, and at most `incidentLimits.details` of each. Absent from entries of 0.8.0 and earlier. */
+  /** Oldest first, and at most `incidentLimits.details` of each. A stored entry may lack them; see `detailsOf`. */
   readonly faults?: readonly Fault[];
   readonly outages?: readonly Outage[];
   /** Whether a daemon stopped during the incident, so that a part of it went unobserved. */
@@ -49,7 +49,7 @@ export interface Incident {
 
 const stopped = 'the active daemon stopped';
 
-/** @param wasRequested whether it had been asked to stop, as by `apply`, `upgrade` or `deploy`. Daemons before 0.8.0 leave no such note. */
+/** @param wasRequested whether it had been asked to stop, as by `apply`, `upgrade` or `deploy`. `undefined` if it left no such note. */
 export const daemonStopped = (wasRequested: boolean | undefined): string =>
   stopped +
   (wasRequested === undefined ? ', in a planned restart or a failure' : wasRequested ? ' for a planned restart' : ' unexpectedly');

@@ -17,7 +17,7 @@ export interface DerivedIncident {
   readonly endMs: number | null;
   /** Oldest first, and never empty. */
   readonly faults: readonly SeenFault[];
-  /** As the daemon measured them. Recordings of earlier releases have none. */
+  /** As the daemon measured them. A recording may have none. */
   readonly failovers: readonly Failover[];
   readonly outages: readonly Outage[];
   readonly downtimeMs: number;

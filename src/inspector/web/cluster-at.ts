@@ -16,7 +16,7 @@ function recordedAt(store: Store, position: number): ClusterFacts | null {
 
 const upgraded = new WeakMap<ClusterFacts, ClusterFacts>();
 
-/** Recordings of earlier releases have no display names, so they are derived from the facts up to the position. */
+/** If a recording has no display names, they are derived from the facts up to the position. */
 function upgrade(store: Store, position: number): ClusterFacts | null {
   const pending: ClusterFacts[] = [];
   let latest: ClusterFacts | undefined;

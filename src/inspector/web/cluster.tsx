@@ -273,7 +273,7 @@ function mastersOf({ masters: { addresses, leading, known = [] }, frameworkId }:
   if (addresses.length === 0) return frameworkId === null ? [] : [frameworkId];
   const lines = addresses.map((address) => (isLeading(address) ? `${address} leads` : address));
   const standing = known.map((address) => `${address} ${isLeading(address) ? 'leads' : 'standby'}`);
-  // Recordings of earlier releases lack `leading`, hence the loose comparison.
+  // A recording may lack `leading`, hence the loose comparison.
   const isLeaderListed = leading == null || [...addresses, ...known].some(isLeading);
   return [...lines, ...(isLeaderListed ? [] : [`${leading} leads`]), ...standing];
 }

@@ -167,7 +167,7 @@ function problemsIn(facts: ClusterFacts): { readonly tone: Tone; readonly title:
   ];
 }
 
-/** 0.7.0 recorded this wait after every planned move, also when no container was evicted. */
+/** A recording may have this wait after every planned move, also when no container was evicted. */
 const correctedWaits: Readonly<Record<string, string>> = {
   'the evicted container to be replaced or removed': 'the containers to report the planned change',
 };

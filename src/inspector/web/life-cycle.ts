@@ -18,7 +18,7 @@ const containerStates = {
   Replacing: ['replacing', 'retryingCleanup', 'backingOff'],
 };
 
-/** The current id of each state, followed by those of earlier releases. The states in between continue the previous stage. */
+/** The current id of each state, followed by those that a recording may have. The states in between continue the previous stage. */
 const failoverStates = {
   Serving: ['serving', 'open'],
   'Closing route': ['closingRoute', 'closing'],

@@ -35,7 +35,7 @@ export interface NotebookDir {
   /** The owner and group of the files that containers create. */
   readonly uid: number;
   readonly gid: number;
-  /** The owner's other groups. Absent if the file system cannot map them, or if release 0.5.0 started the cluster. */
+  /** The owner's other groups. Absent if the file system cannot map them, or if they were not recorded. */
   readonly groups?: readonly HostGroup[];
   /** Where its file system is mounted. */
   readonly mountPoint: string;
@@ -54,9 +54,9 @@ export interface StorageFolder {
 }
 
 export interface LocalCluster {
-  /** Version of the state folder, as stored. Use `formatOf`, since earlier releases did not write it. */
+  /** Version of the state folder, as stored. Use `formatOf`, since it may be absent. */
   readonly format?: number | string;
-  /** Whether the cluster was started from a versioned copy. Absent in earlier releases. */
+  /** Whether the cluster was started from a versioned copy. */
   readonly isVersioned?: boolean;
   readonly name: string;
   readonly runDir: string;

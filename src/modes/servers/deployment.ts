@@ -19,7 +19,7 @@ export interface Host {
   readonly prefixLength: number;
   readonly device: string;
   readonly mtu: number;
-  /** The host's further IPv4 and IPv6 addresses at the last deploy. Earlier releases recorded none. */
+  /** The host's further IPv4 and IPv6 addresses at the last deploy. A stored record may lack them. */
   readonly otherAddresses?: readonly string[];
   readonly meshAddress: string;
   /** This host's slice of the container pool, a /26 or larger. */

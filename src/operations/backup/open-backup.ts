@@ -47,7 +47,7 @@ export async function openBackup(
   const name = givenName ?? chosen.cluster;
   const resumedId = isById ? undefined : resumedIdOf(name);
   const backup = backups.find(({ id, cluster }) => id === resumedId && cluster === chosen.cluster) ?? chosen;
-  // Releases up to 0.7.0 do not record the order of their backups.
+  // A backup without the tag `order` is sorted by its date, which may be wrong.
   const misdated = backups.find((other) => isSameCluster(other, chosen) && other.atMs > Math.min(chosen.atMs, Date.now()));
   const doubt = `so ${backup.id} may not be the latest. To restore another, pass its id`;
   if (!isById && misdated !== undefined) warn(output, `${describeBackup(misdated)} is dated in the future or out of order, ${doubt}`);

@@ -21,7 +21,7 @@ HOOK = "its own pickling code runs only in regent.save() and before a planned mo
 # These reasons say nothing about the value, so its previous entry is still of use.
 UNFINISHED = (UNSAVED, LOW_MEMORY, STALLED, CRASHED, HOOK)
 
-# Releases before 0.8.0 started a kernel without a path here, where a failover deletes its files.
+# A checkpoint of a kernel without a path may name this folder, where a failover deletes its files.
 _SERVER_FOLDER = pickle.dumps("/home/regent", protocol=5)
 
 # The SHA-256 of a chunk file, or inline data.
@@ -50,9 +50,9 @@ class Head:
     # The last sequence number at which each name was used or rebound.
     used: dict[str, int] = field(default_factory=dict)
     settings: dict[str, bytes] = field(default_factory=dict)
-    # The variables that an earlier restore has lost, until a cell has shown them. Releases before 0.8.0 neither write nor read this field.
+    # The variables that an earlier restore has lost, until a cell has shown them. A stored head may lack it.
     unreported: dict[str, str] = field(default_factory=dict)
-    # Releases before 0.9.0 neither write nor read the remaining fields.
+    # A stored head may lack the remaining fields.
     included: Included = field(default_factory=dict)
     # Whether the notebook has opted out.
     is_declined: bool = False
@@ -91,9 +91,9 @@ class Snapshot:
     entries: dict[str, Entry] = field(default_factory=dict)
     # The reason for each variable that has no entry.
     omitted: dict[str, str] = field(default_factory=dict)
-    # Outdated entries of omitted variables, for %recover. Releases before 0.7.0 neither write nor read this field.
+    # Outdated entries of omitted variables, for %recover. A stored snapshot may lack it.
     older: dict[str, Entry] = field(default_factory=dict)
-    # What the omitted variables that were pickled, but not written, need and use. Releases before 0.9.0 neither write nor read this field.
+    # What the omitted variables that were pickled, but not written, need and use. A stored snapshot may lack it.
     unwritten: dict[str, set[str]] = field(default_factory=dict)
 
     def __setstate__(self, state: dict[str, object]) -> None:

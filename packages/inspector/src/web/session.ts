@@ -100,7 +100,7 @@ export class Session {
     // Replace the link's history entry. Otherwise Back would return to the link, which would redirect here again.
     this.#write(here, 'replaceState');
     this.go(here);
-    // Links from earlier releases name no run, and are treated as links into this one.
+    // A link that names no run is treated as a link into this one.
     const isOtherRun = this.hello !== null && run !== null && run !== this.hello.run;
     if (isOtherRun && moment !== null) this.say('That moment belongs to another run. Showing the live view.');
     else if (isOtherRun && pin !== null) this.say('The pinned moment belongs to another run and cannot be compared.');

@@ -18,7 +18,7 @@ import { formatAddress } from '../../../util/ipv4.ts';
 
 /** Inside `docker`, so that a disk mounted there holds the images of every Docker release. dockerd reserves `docker/containerd`. */
 const containerdRoot = ({ stateDir }: LocalCluster): string => join(stateDir, 'docker/containerd-root');
-/** Earlier releases used this folder. It stays in use while it exists. */
+/** A state folder may have the images here. This folder stays in use while it exists. */
 const formerContainerdRoot = ({ stateDir }: LocalCluster): string => join(stateDir, 'containerd');
 
 /**
@@ -28,7 +28,7 @@ const formerContainerdRoot = ({ stateDir }: LocalCluster): string => join(stateD
 export async function migrateContainerdRoot(cluster: LocalCluster, warn: (message: string) => void): Promise<void> {
   const [source, target] = [formerContainerdRoot(cluster), containerdRoot(cluster)];
   const [partial, moved] = [`${target}.partial`, `${source}.moved`];
-  // An earlier release that ran after the migration has recreated the source, but the target has the images.
+  // If both exist, the source was recreated after the migration, and the target has the images.
   if (existsSync(source) && !existsSync(target) && isMountPoint(dirname(target)) && !isMountPoint(source))
     try {
       await removeLargeFolder(partial);

@@ -93,7 +93,7 @@ async function undo(entry: Entry, purge: boolean): Promise<void> {
       if (existsSync(join('/sys/class/net', entry.name))) await tryCommand('ip', ['link', 'delete', entry.name]);
       return;
     case 'rule':
-      // Earlier releases used whichever alternative `iptables` is.
+      // The entry does not say which program added the rule.
       for (const program of ['iptables-nft', 'iptables'])
         if ((await tryCommand(program, ['-w', '5', '-D', ...entry.args])).exitCode === 0) break;
       return;

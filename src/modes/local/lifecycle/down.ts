@@ -67,7 +67,7 @@ export async function removeClusterLocked(
     // The infra etcd must have exited first, or it would keep writing to the deleted folder.
     if (forgetStore) deleteInfraEtcdData(paths.state);
     const journal = journalOf(name);
-    // Journals of earlier releases list the log folder as temporary.
+    // A journal may list the log folder as temporary.
     await journal.undo(purge, paths.log);
     await sweep(name);
     if (purge) {

@@ -74,7 +74,7 @@ export function planStart(options: Readonly<Record<string, unknown>>, output: Ou
   }
   const inherited = asOptions(merged.inherited);
   if (inherited !== '' && !output.quiet && !output.json) warn(`using saved settings: ${inherited} (--unset NAME or --reset forgets them)`);
-  // Earlier releases recorded only the tag of a custom image, not the path of its archive.
+  // The state folder may have only the tag of a custom image, not the path of its archive.
   if (cluster !== null && !cluster.image.startsWith('regent-node:') && (merged.settings.image ?? saved.settings['image']) === undefined)
     warn(`this cluster last ran the image ${cluster.image}, and now gets the default image; pass --image FILE to use your own`);
   // An address that the user has changed or dropped must not come back as the previous one.

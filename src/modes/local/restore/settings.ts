@@ -32,7 +32,7 @@ export async function settingsToRestore(
     const { flag } = spec;
     const value = values[flag];
     if (value === undefined || (manifest.deployment === 'run' && siteFlags.test(flag))) continue;
-    // Up to 0.6.0, `up` saved this setting and ignored it.
+    // In a backup without `defaults`, this setting was saved but not in effect.
     if (flag === 'storage' && manifest.defaults === undefined) continue;
     if (flag === 'storage-size' && (given['storage'] ?? values['storage']) !== replicated) continue;
     if (await isAvailable(name, spec, value)) (flag in relocated ? settings : defaults)[flag] = value;

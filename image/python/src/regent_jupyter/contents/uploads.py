@@ -162,7 +162,7 @@ class Upload:
                 record = Record(*json.load(text))
         except (FileNotFoundError, TypeError, ValueError):
             record = None
-        # Releases up to 0.6.0 use this name, and record each chunk after writing it. They must not continue a newer release's upload.
+        # Format 1 has this name, and records each chunk after writing it, so the file may be longer than its record says.
         if record and status_of(former := self._record.removesuffix(".json")):
             os.truncate(former, min(record.end, os.stat(former).st_size))
             os.replace(former, self._entry)

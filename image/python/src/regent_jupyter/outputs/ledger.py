@@ -53,7 +53,7 @@ def _known[T](kind: type[T], stored: Json) -> T:
 
 
 def _record(stored: Json) -> Record:
-    # `hides_count` is how 0.4.0 marked a run that the user cleared after its end.
+    # In a stored entry, `hides_count` marks a run that the user cleared after its end.
     entries = {run_id: DROPPED if entry.get("hides_count") else _known(Entry, entry) for run_id, entry in stored["entries"].items()}
     return replace(_known(Record, stored), entries=entries, intent=stored["intent"] and _record(stored["intent"]))
 

@@ -27,7 +27,7 @@ class Entry:
 
     # new: nothing yet. placed: it has a cell. conflict: it is held back. dropped: it is to be erased from its journal.
     status: str = "new"
-    # The hash of the file and the checksum of its code, after the last merge or save that included the run. 0.4.0 recorded neither.
+    # The hash of the file and the checksum of its code, after the last merge or save that included the run. An entry may lack both.
     # A run that a merge could not place has only the checksum.
     file: str | None = None
     code: int | None = None
@@ -188,7 +188,7 @@ class _Places:
                 index = self._code_indices[slot] if is_same else None
             case _ if self._file.edited_at > run.requested_at:
                 index = None
-            # An entry of 0.4.0 has a cell, but no hash.
+            # A stored entry may have a cell, but no hash.
             case _ if entry.source:
                 return entry.index if self._has_source(entry) else None
             # An earlier verdict on the same code stands, because the run of the other code may have been forgotten.
@@ -214,6 +214,6 @@ class _Places:
         return self._cells[index]["cell_type"] == "code" and self._cells[index]["source"].strip() == run.source.strip()
 
     def _has_source(self, entry: Entry) -> bool:
-        """0.4.0 took the digest of the source with its surrounding whitespace."""
+        """A stored digest may include the whitespace around the source."""
         cell = self._cells[entry.index] if entry.index < len(self._cells) else {}
         return cell.get("cell_type") == "code" and entry.source in (_digest(cell["source"].strip()), _digest(cell["source"]))

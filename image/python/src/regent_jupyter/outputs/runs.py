@@ -45,14 +45,14 @@ class Run:
     revision: int = 0
     content_revision: int = 0
     pieces: dict[int, Piece] = field(default_factory=dict)
-    # A message for the user, if the kernel was lost for a reason that would recur. Journals up to 0.5.0 lack this field.
+    # A message for the user, if the kernel was lost for a reason that would recur. A journal may lack this field.
     lost_reason: str | None = None
-    # A run replaces its cell's earlier one. These fields keep what a merge needs of that one; journals up to 0.7.0 lack them.
+    # A run replaces its cell's earlier one. These fields keep what a merge needs of that one; a journal may lack them.
     # When the cell was first sent with this code, if that was in an earlier run.
     first_requested_at: float | None = None
     # It followed a cell that has since run again with other code.
     follows_replaced_code: bool = False
-    # These fields are for losses.py; journals up to 0.8.0 lack them.
+    # These fields are for losses.py; a journal may lack them.
     # The process that got the request, and the request's number there. None before that, and after the user has stopped the process.
     order: list[Any] | None = None
     # The status of the reply.

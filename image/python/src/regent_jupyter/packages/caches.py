@@ -8,7 +8,7 @@ from . import layout
 
 # Hugging Face and PyTorch have variables of their own, which need no folder in advance.
 _DOWNLOADS = ("whisper", "ms-playwright")
-# Earlier releases left these on the share. They are cheap to rebuild, and slow to use there.
+# A share may still have these. They are cheap to rebuild, and slow to use there.
 _REBUILT = {"pip", "uv", "matplotlib", "fontconfig", "jedi", "parso", "black", "pylint", "ipython", "numba", "go-build", "regent-bytecode"}
 
 

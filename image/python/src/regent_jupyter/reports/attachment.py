@@ -21,6 +21,6 @@ def read_attachment(result: str, url: str, max_bytes: int) -> files.Json:
     try:
         html = without_code(path.read_text("utf-8"), url).encode()
     except ValueError:
-        # The code is not marked, as in a report of 0.6.0.
+        # The report does not mark its code.
         return {}
     return {"isTooLarge": True} if len(html) > max_bytes else {"base64": b64encode(html).decode()}

@@ -143,7 +143,7 @@ class ReportsHandler(JupyterHandler):
     async def _send_linked(self, job: Json, run: Json | None, link: str) -> None:
         path = links.FILES_ROUTE.sub("", link) if link.startswith("/") else f"{job['notebook']}/../{link}"
         current_url = f"{self.base_url}files{quote(posixpath.normpath(f'/{path}'))}"
-        # The runs of 0.6.0 kept no files.
+        # A stored run may have no kept files.
         if run is None or not await _on_share(files.kept_folder(run["key"]).exists):
             return self.redirect(current_url)
         kept = links.kept_path(run["key"], link)

@@ -2,7 +2,7 @@
 Replaced files that are not in the index yet. A link's name is ID-PATH, so that one operation records a version, and the next Jupyter finds
 it after a crash. A path that is too long for a name is the target of the symbolic link ID.path.
 
-ID+PATH is a copy of a notebook that release 0.4.0 saved. It becomes the notebook's checkpoint, unless the index has one.
+ID+PATH is a stored copy of a notebook, which is only read. It becomes the notebook's checkpoint, unless the index has one.
 """
 
 import errno

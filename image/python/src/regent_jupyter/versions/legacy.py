@@ -1,4 +1,4 @@
-"""Jupyter's single checkpoint in .ipynb_checkpoints. Earlier releases wrote it, and a file that is too large for history still gets it."""
+"""Jupyter's single checkpoint in .ipynb_checkpoints. A share may have it for any file, and one that is too large for history gets it."""
 
 import os
 import stat

@@ -7,7 +7,7 @@ counts as part of the trash until it has been copied there. The next server cont
     FOLDER/.~deleted-ID/copied     the same, once the trash has it and its removal has begun
 
 `.~deleted-ID` is an empty git repository, because `git clean` and `git stash` skip those. FOLDER has the same name, and holds the
-.gitignore that hides the repository. In release 0.6.0, FOLDER was a folder of the user.
+.gitignore that hides the repository. In a stored entry, FOLDER may be a folder of the user.
 """
 
 import os

@@ -31,7 +31,7 @@ class Version(NamedTuple):
     is_last_save: bool = False
     # With logins, who saved this content, made the checkpoint or deleted the file. Empty if that is unknown.
     author: str = ""
-    # For a blob, the encoded `Access` of its file. Releases before 0.6.0 recorded only `mode`.
+    # For a blob, the encoded `Access` of its file. A stored version may have only `mode`.
     access: str = ""
 
     @property
