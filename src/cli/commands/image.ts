@@ -29,7 +29,7 @@ export async function image(options: ImageOptions, output: Output): Promise<numb
   if (isReplicated && !hasCeph(cacheDirectory()))
     await phasesOf(output)('build Ceph', () => provideCeph(cacheDirectory(), () => undefined));
   const { tag, path, basePath } = config === undefined ? await provideDefaultImage() : await provideImage(undefined, packages, runQuietly);
-  if (builds?.isReplicated === true) await provideCeph(cacheDirectory(), (line) => output.quiet || output.err(`regent: ${line}\n`));
+  if (builds?.hasCeph === true) await provideCeph(cacheDirectory(), (line) => output.quiet || output.err(`regent: ${line}\n`));
   const made = statSync(basePath).mtime;
   printResult(output, { tag, path, made }, `${tag}, ${describeAge(made)}\n${path}`);
   return 0;
