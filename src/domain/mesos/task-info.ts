@@ -61,7 +61,7 @@ function sharedMemoryMib({ memMillis }: NodeTask): number {
 const maxMesosShmMib = 2_047;
 
 /** The mount point of the folder that holds the share. The image's `/shared` links into it. */
-export const storageMountPoint = '/mnt/regent';
+const storageMountPoint = '/mnt/regent';
 /** If that folder has a mount of this name, each container keeps its etcd's data in it, where the data outlives the container. */
 export const memberDataName = 'etcd-members';
 /** With `notebook-dir`, that folder also holds the user's own under this name. */

@@ -41,7 +41,7 @@ export function readServiceFiles(cluster: LocalCluster): UpgradeRecord['previous
   return Object.fromEntries(files.map((file) => [file, readFileSync(file, 'utf8')]));
 }
 
-/** Makes a copy the cluster's current one. The data folders' service starts through that link, so the path in its script must stay valid. */
+/** Makes a copy the current one. The data folders' service starts through that link, so the path in its script must stay valid. */
 export function selectVersion(cluster: Pick<LocalCluster, 'name' | 'runDir'>, id: string, store: VersionStore = versions): void {
   linkOldPaths(store.path(id), [join(servicesFolder(cluster), 'data/run')].filter(existsSync));
   store.select(cluster.name, id);
