@@ -30,7 +30,7 @@ import { digestOf } from '../../../src/protocols/sealed-json.ts';
 import { recordedFolders, type DataFolder } from '../../../src/storage/data-folders/folder.ts';
 import { formatOf, parseDescriptionFile, type NotebookDir } from '../../../src/modes/local/description.ts';
 import { readDaemonConfig, readSavedSettings } from '../../../src/modes/local/settings/saved-settings.ts';
-import { needsShareMigration } from '../../../src/modes/local/share/migration.ts';
+import { usesGluster } from '../../../src/modes/local/share/choice.ts';
 import { requireFiles } from '../../../src/modes/local/share/choose-folder.ts';
 import { shareOf } from '../../../src/modes/local/share/share.ts';
 import { until } from '../../support/deadline.ts';
@@ -86,7 +86,7 @@ for (const release of releases) {
 
 test('the state directory of 0.6.0 is due to move to a folder, and gives its egress, its destinations and its data folders', () => {
   const { cluster, settings, folders } = openStateDirectory('0.6.0');
-  assert.deepEqual([cluster && needsShareMigration(cluster), cluster?.egressMode], [true, 'routed']);
+  assert.deepEqual([cluster && usesGluster(cluster), cluster?.egressMode], [true, 'routed']);
   assert.partialDeepStrictEqual(settings, { egress: ['host.regent.internal:5432'], notify: '/srv/team/notify.yaml' });
   const at = (given: string, id: number) => ({ given, path: given, mountPoint: '/', submounts: [], uid: id, gid: id });
   assert.deepEqual(folders, [
