@@ -1,6 +1,6 @@
 /**
- * The fencing statechart of each host, what it needs of Ceph, the faults that concern it, and its invariants. Keepers share nothing with the
- * daemons, so they have their own generator, clock and network.
+ * The fencing statechart of each host, what it needs of Ceph, the faults that concern it, and its invariants. Keepers share nothing with
+ * the daemons, so they have their own generator, clock and network.
  */
 import { createActor, type ActorRefFrom } from 'xstate';
 import { composeFencing, keeperReportOf } from '../composition.ts';

@@ -1,7 +1,7 @@
 /**
  * Which hosts may use the replicated storage. Each host has a keeper, which asks the others for their reports once per round. Ceph's own
- * quorum keeps the data safe whatever the keepers decide: they shorten its pauses, and make a host that is cut off fail instead of answering
- * from its cache.
+ * quorum keeps the data safe whatever the keepers decide: they shorten its pauses, and make a host that is cut off fail instead of
+ * answering from its cache.
  *
  * - A host that two replicas cannot reach is lost, and is fenced.
  * - If two hosts cannot reach each other, a replica that reaches both excludes one. That host withdraws, and is fenced.

@@ -1,4 +1,4 @@
-/** Fills a share that nobody uses yet. */
+/** Fills a share that no container uses yet. */
 import { join } from 'node:path';
 import { configFile, spaceFile, type CephHost } from './host.ts';
 
@@ -6,7 +6,8 @@ import { configFile, spaceFile, type CephHost } from './host.ts';
  * A command that mounts the share at `folder`, and runs the command that follows it. Run it in mount and PID namespaces of its own.
  *
  * The share's usual client waits for the disks at each write, and keeps each new file's mode and times until another host asks for them.
- * This one buffers its writes, and hands everything over before it exits. It may not report a failed write, so compare the files afterwards.
+ * This one buffers its writes, and hands everything over before it exits. It may not report a failed write, so compare the files
+ * afterwards.
  */
 export function withBufferedMount(host: CephHost, folder: string): readonly string[] {
   const script = `

@@ -113,7 +113,9 @@ export const infrastructureSettings = topic('Mesos, Calico and storage:', [
     effect: ['start'],
   }),
   setting('storageSize', mebibytes(leastStoreMib, 2 ** 30), {
-    help: "the disk space that each of CephFS' three replicas takes; it can only grow (default: a fifth of the free space, from 4G to 100G)",
+    help:
+      "the disk space that each of CephFS' three replicas takes; it can only grow " +
+      '(default: a fifth of the free space, from 4G to 100G)',
     commands: ['up', 'rig'],
     effect: ['start'],
   }),

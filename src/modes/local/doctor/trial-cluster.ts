@@ -1,6 +1,7 @@
 /**
  * A temporary cluster that shows whether `up` can work on this host. It runs the steps of `up` that depend on the host, with two agents,
- * a folder as the share, and without the node image, etcd, Mesos and Calico. Its name derives from the real cluster's, so the next trial removes an abandoned one.
+ * a folder as the share, and without the node image, etcd, Mesos and Calico. Its name derives from the real cluster's, so the next
+ * trial removes an abandoned one.
  */
 import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';

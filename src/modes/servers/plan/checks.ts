@@ -157,6 +157,8 @@ export function diskProblems(
     .filter((folder) => freeMib[folder] < neededMib[folder])
     .map((folder) => ({
       message: `${host.ssh}: the disk of ${folders[folder]} has ${freeMib[folder]} MiB free, but needs ${neededMib[folder]} MiB`,
-      fix: `Free some space, or mount a larger disk there.${storeMib === 0 ? '' : ` The store takes ${storeMib} MiB of it: see storage-size.`}`,
+      fix:
+        'Free some space, or mount a larger disk there.' +
+        (storeMib === 0 ? '' : ` The store takes ${storeMib} MiB of it: see storage-size.`),
     }));
 }

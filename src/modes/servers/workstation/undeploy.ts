@@ -90,7 +90,8 @@ export function saveFinalKeys(stop: Stop): Promise<Snapshot | null> {
 export function tearDownCluster(stop: Stop): Promise<void> {
   return tearDown(stop).catch((cause: unknown) => {
     const problem = `cannot confirm that Mesos has removed the framework: ${errorMessageOf(cause)}`;
-    const next = `Its containers may still run. Repeat the command, or remove the framework in Mesos and ${stop.override ?? 'add --force'}.`;
+    const override = stop.override ?? 'add --force';
+    const next = `Its containers may still run. Repeat the command, or remove the framework in Mesos and ${override}.`;
     // Only an external Mesos can leave containers behind. Regent's own agents stop theirs when they are removed.
     const isExternal = stop.record?.deployment.mesos.kind === 'external';
     if (isExternal && !stop.force) throw new RegentError('REGENT_FRAMEWORK_LEFT', problem, { next });
