@@ -1,5 +1,5 @@
 #!/bin/bash
-# build.sh DEBIAN TARGET: fills TARGET with Ceph's programs, their libraries and their loader, from the packages that are unpacked in DEBIAN.
+# build.sh DEBIAN TARGET: fills TARGET with Ceph's programs, their libraries and their loader, from the packages unpacked in DEBIAN.
 set -euo pipefail
 debian=$1 target=$2 here=$(dirname "$0")
 programs=(ceph-mon ceph-osd ceph-mds ceph-fuse ceph-bluestore-tool monmaptool)

@@ -100,7 +100,8 @@ const struct fuse_ctx *fuse_req_ctx(fuse_req_t request) {
 
 /* For the offset -1, Ceph finds the end of the file, but another client may write there first. So appends to a file exclude each other
  * with a lock on one byte of the root folder. A lock on the file would collide with those of programs. */
-static void write_or_append(fuse_req_t request, fuse_ino_t inode, const char *bytes, size_t size, off_t offset, struct fuse_file_info *file) {
+static void write_or_append(fuse_req_t request, fuse_ino_t inode, const char *bytes, size_t size, off_t offset,
+                            struct fuse_file_info *file) {
   if (!(file->flags & O_APPEND) || file->writepage) return ceph.write(request, inode, bytes, size, offset, file);
   struct fuse_file_info root = {.flags = O_RDONLY, .lock_owner = (uintptr_t)&steps};
   steps = (typeof(steps)){.is_collecting = true, .is_root = true};
