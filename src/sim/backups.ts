@@ -146,11 +146,15 @@ export class SimBackups {
     const { call, hasLostWrite } = this.#active ?? {};
     if (call?.isScheduled === true && !call.signal.aborted && hasLostWrite === false && !isFailing(this.history))
       this.#site.violated('a daemon was lost during a due backup, and no failure is reported');
-    // A new daemon has only the stored date to tell the last backup's age.
-    const newest = this.#newest;
-    if (isFailing(this.history) || hasLostWrite === true || newest?.id !== this.history?.lastSuccess?.id) this.#resetIdleness();
-    else if (newest !== undefined && newest.atMs <= this.#wallMs) this.#idle.ms = Math.min(this.#idle.ms, this.#wallMs - newest.atMs);
+    if (isFailing(this.history) || hasLostWrite === true || this.#newest?.id !== this.history?.lastSuccess?.id) this.#resetIdleness();
+    else this.#trustNewestDate();
     this.#start(place);
+  }
+
+  /** A new daemon has only the stored date to tell the last backup's age. A date in the future tells it nothing. */
+  #trustNewestDate(): void {
+    const newest = this.#newest;
+    if (newest !== undefined && newest.atMs <= this.#wallMs) this.#idle.ms = Math.min(this.#idle.ms, this.#wallMs - newest.atMs);
   }
 
   #resetIdleness(): void {
@@ -226,9 +230,12 @@ export class SimBackups {
       loadHistory: () => useStore().then(() => this.history),
       saveHistory: (history) => useStore().then(() => void (this.history = history)),
       list: (signal) =>
-        (isStruck(0.02) ? hang(signal, stallMs) : work(signal)).then(() =>
-          this.#isUnmounted ? Promise.reject(new Error('no repository')) : this.backups.toReversed(),
-        ),
+        (isStruck(0.02) ? hang(signal, stallMs) : work(signal)).then(() => {
+          if (this.#isUnmounted) throw new Error('no repository');
+          // The daemon reads its clock now, when a date that was in the future at its start may have passed.
+          if (daemon() === this.#active) this.#trustNewestDate();
+          return this.backups.toReversed();
+        }),
       save: (job, mustExist, onProgress, signal) =>
         useRepository(job.kind === 'scheduled', signal, async () => {
           const backup = {

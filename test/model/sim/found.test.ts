@@ -342,6 +342,16 @@ test('an initial member is not killed while the others are unreachable, because 
 
 const falseAlarms: readonly Regression[] = [
   {
+    what: 'a backup whose date passes while a new daemon lists the repository is fresh to that daemon',
+    world: { seed: 903000, size: 5, agents: 3, gateways: 1, standbys: 0 },
+    strikes: [
+      { atMs: 21133, fault: 'kill-all', seed: 1315882695 },
+      { atMs: 38015, fault: 'late-updates', seed: 922044026 },
+      { atMs: 57934, fault: 'pause', seed: 2028100039 },
+      { atMs: 73447, fault: 'power-loss', seed: 1695263575 },
+    ],
+  },
+  {
     what: 'a survivor that never learned of its removal is the voter of the cluster that is forced from it',
     world: { seed: 800973, size: 3, agents: 3, gateways: 3, standbys: 0 },
     strikes: [
