@@ -309,3 +309,9 @@ test('a stored survivor that never joined, and is being evicted, does not get a 
   const survey = { hasQuorum: false, sightings: [unjoined('a', 'abc'), restarted('b')], chosen: { taskId: 'a', clusterId: 'old' } };
   assert.partialDeepStrictEqual(planRecovery(situation, survey, confirmation), { survivor: 'b', step: { kind: 'force' } });
 });
+
+test('a failed recovery stays superseded after the later choice has ended, because its cluster has had a quorum without it', () => {
+  const chosen = { taskId: 'b', clusterId: 'old', raftTerm: '2' };
+  const sightings = [{ taskId: 'a', local: 'failed' }, responding('b', 90, { raftTerm: '3' })];
+  assert.partialDeepStrictEqual(plan('ab', sightings, { chosen, policy: 'ask' }), { survivor: 'b', step: { kind: 'confirm' } });
+});
