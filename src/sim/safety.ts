@@ -147,7 +147,7 @@ export class SafetyChecker {
     const { clock, containers, etcd, lastFaultMs, name, slowHost } = this.#world;
     const voters = etcd.voters(name);
     const isDeliberate = !this.#doomed.has(taskId) && clock.now() - lastFaultMs > detectionDelayMs && !this.#givenUp.has(taskId);
-    if (isDeliberate && etcd.hasOnlyCopy(taskId) && !this.#announced.includes(taskId))
+    if (isDeliberate && etcd.hasOnlyCopy(taskId) && !this.#announced.includes(taskId) && !this.#isRemovedAndCovered(taskId))
       this.#broken(`${place} kills ${taskId} without a warning that it has the only copy of a write`);
     this.#doomed.add(taskId);
     if (this.#givenUp.has(taskId)) this.#strays.add(taskId);
@@ -158,6 +158,16 @@ export class SafetyChecker {
     // The daemon could not have detected so recent a fault when it decided to kill.
     if (clock.now() - lastFaultMs <= detectionDelayMs) return;
     this.#broken(`${place} kills ${taskId} and breaks the quorum: ${left.length} of ${voters.length} voters remain`);
+  }
+
+  /** Whether etcd has removed this member, and a dead member's log has all of its writes. A new cluster then starts from such a log. */
+  #isRemovedAndCovered(taskId: string): boolean {
+    const { containers, etcd, name } = this.#world;
+    const own = etcd.remainsOf(taskId);
+    if (own === undefined || etcd.livingMembers(name).includes(taskId)) return false;
+    return containers.deadMembers
+      .values()
+      .some(({ position, log }) => position.clusterId === own.position.clusterId && log.revision >= own.log.revision);
   }
 
   isDoomed(taskId: string): boolean {

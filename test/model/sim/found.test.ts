@@ -342,6 +342,15 @@ test('an initial member is not killed while the others are unreachable, because 
 
 const falseAlarms: readonly Regression[] = [
   {
+    what: 'a removed member that outlives the voters does not have the only copy of the writes in their logs',
+    world: { seed: 903046, size: 3, agents: 3, gateways: 1, standbys: 2 },
+    strikes: [
+      { atMs: 309429, fault: 'bad-rollout', seed: 630334845 },
+      { atMs: 323202, fault: 'lose-agent', seed: 2098140184 },
+      { atMs: 324820, fault: 'restart-lagging-survivors', seed: 3973779 },
+    ],
+  },
+  {
     what: 'a backup whose date passes while a new daemon lists the repository is fresh to that daemon',
     world: { seed: 903000, size: 5, agents: 3, gateways: 1, standbys: 0 },
     strikes: [
