@@ -119,6 +119,21 @@ describe("run on a site's own Mesos and Calico", { skip }, () => {
     await assertWorkIsKept(ops1);
   });
 
+  test("a site's Deny for other namespaces, host endpoints or IPv6 locks no daemon out", async () => {
+    const logged = ops1.daemon.log().length;
+    const deny = { order: 10, types: ['Ingress'], ingress: [{ action: 'Deny' }] };
+    const unrelated = {
+      namespace: { ...deny, namespaceSelector: "team == 'other'" },
+      'pre-dnat': { ...deny, preDNAT: true, applyOnForward: true },
+      ipv6: { ...deny, ingress: [{ action: 'Deny', ipVersion: 6 }] },
+    };
+    for (const [name, spec] of Object.entries(unrelated)) await site.apply('GlobalNetworkPolicy', name, spec);
+    await killLeader(ops1);
+    await ops1.must('verify');
+    assert.doesNotMatch(ops1.daemon.log().slice(logged), /"policy\.blocked"/);
+    await site.calicoctl(['delete', 'globalnetworkpolicy', ...Object.keys(unrelated)]);
+  });
+
   test('an agent without the share gets no member, and nothing is written to its mount point', async () => {
     const status = await ops1.healthy();
     const bare = agentNames.find((name) => status.containers.every(({ agent }) => agent !== name)) ?? assert.fail('no agent is free');
@@ -145,7 +160,7 @@ describe("run on a site's own Mesos and Calico", { skip }, () => {
     await ops1.healthy(({ containers }) => containers.some((container) => container.containerId === containerId));
   });
 
-  test('beside an open agent, verify fails and no container starts, until that agent requires a login', async () => {
+  test('beside an open agent, verify and upgrade fail and no container starts, until that agent requires a login', async () => {
     const status = await ops1.healthy();
     const leader = containerWith(status, 'leader').agent as AgentName;
     const { containerId } = containerWith(status, 'follower');
@@ -154,6 +169,11 @@ describe("run on a site's own Mesos and Calico", { skip }, () => {
     const { exitCode, stdout } = await ops1.run('verify');
     assert.match(stdout, new RegExp(`the Mesos agent ${leader}, which requires no login`));
     assert.equal(exitCode, 1);
+    ops1.configure('regent-node:next');
+    const upgrade = await ops1.run('upgrade');
+    assert.match(upgrade.stderr, new RegExp(`no container can be replaced: the Mesos agent ${leader} requires no login`));
+    assert.notEqual(upgrade.exitCode, 0);
+    ops1.configure(image);
     site.killContainer(containerId ?? '');
     await ops1.statusSays(new RegExp(`1 container waits: the Mesos agent ${leader} requires no login`));
     await site.startAgent(leader, '--attributes=storage:/srv/regent', '--reconfiguration_policy=additive');
