@@ -22,7 +22,7 @@ export interface ShareMove {
 }
 
 /** To stop and start the cluster, and to copy and compare the files. Measured on three hosts that share two cores and a disk. */
-const downtimeMs = { fixed: 120_000, perFile: 50, perMib: 100 };
+const downtimeMs = { fixed: 145_000, perFile: 55, perMib: 100 };
 
 const glusterFolder = ({ data }: HostPaths): string => join(data, 'glusterfs');
 export const brickFolder = (paths: HostPaths): string => join(glusterFolder(paths), 'brick/data');
