@@ -6,6 +6,7 @@ export const siteStorage = (bind: readonly string[]): Storage => ({
   files: [],
   servers: [],
   mount: { name: 'share', description: 'Shared storage', command: bind, restartOn: [] },
+  removeDeparted: () => Promise.resolve(),
   create: () => Promise.resolve(),
   configure: () => Promise.resolve(),
   replica: () => Promise.resolve(null),

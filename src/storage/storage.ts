@@ -30,6 +30,8 @@ export interface Storage {
   readonly servers: readonly StorageService[];
   /** The program that keeps the share mounted. */
   readonly mount: StorageService;
+  /** Call it on one remaining host with a replica, before a removed host's successor calls `create`. Idempotent. */
+  removeDeparted(): Promise<void>;
   /** Creates what this host lacks. Idempotent. It may wait for the same call on other hosts. @param start starts one of `servers` */
   create(start: (service: string) => Promise<void>, report: Report): Promise<void>;
   /** Call it on one host with a replica, once the servers have started everywhere. Idempotent. */

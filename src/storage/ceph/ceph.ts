@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { shellQuote } from '../../util/shell.ts';
 import type { Storage, StorageService } from '../storage.ts';
 import { configOf, tuning } from './config.ts';
-import { createFileSystem, createMonitor, createStore } from './create.ts';
+import { createFileSystem, createMonitor, createStore, removeDepartedMonitors } from './create.ts';
 import { clusterProblem, readReplica, readSpace } from './health.ts';
 import { configFile, daemonName, hostFile, keyringFile, type CephHost, type ServiceKind } from './host.ts';
 import { keyringOf, type CephKeys } from './keys.ts';
@@ -38,6 +38,7 @@ export function cephStorage(host: CephHost, keys: CephKeys): Storage {
         ]
       : [],
     mount: { name: 'share', description: 'Shared storage', command: ['/bin/sh', mountScript], restartOn: [] },
+    removeDeparted: () => removeDepartedMonitors(host),
     async create(start, report) {
       if (!hasReplica) return;
       await createMonitor(host);

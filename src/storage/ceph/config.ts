@@ -44,6 +44,9 @@ const capacity = {
   // Each host has a copy of everything, so there is nowhere to move a lost one.
   mon_osd_down_out_interval: 0,
   osd_crush_initial_weight: 1,
+  // On a disk that seems to rotate, as most virtual ones do, Ceph would recover only ten objects per second.
+  osd_recovery_sleep_hdd: 0,
+  osd_recovery_sleep_degraded_hdd: 0,
 };
 
 /** In seconds. With Ceph's defaults, a power cut pauses the share for minutes. */

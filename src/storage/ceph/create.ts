@@ -80,23 +80,25 @@ export async function createStore(host: CephHost, keys: CephKeys): Promise<boole
   return true;
 }
 
-/** The commands that remove an earlier monitor and store of this replica. @throws unless the two other stores are online */
+/** The commands that remove an earlier store of this replica. @throws unless the two other stores are online */
 async function removalOfPredecessor(host: CephHost, uuid: string): Promise<readonly Command[]> {
-  const { replica, address } = host.self;
-  const [{ mons }, { osds }] = await askCluster<[MonitorMap, OsdMap]>(host, [{ prefix: 'mon dump' }, { prefix: 'osd dump' }]);
+  const { replica } = host.self;
+  const [{ osds }] = await askCluster<[OsdMap]>(host, [{ prefix: 'osd dump' }]);
   const store = osds.find((each) => each.osd === replica && each.uuid !== uuid);
-  if (store !== undefined && store.up_from > 0 && osds.some((each) => each !== store && each.up === 0))
+  if (store === undefined) return [];
+  if (store.up_from > 0 && osds.some((each) => each !== store && each.up === 0))
     throw new MachineError('another store is offline, and may have the only copy of some files');
-  const name = daemonName(host.self);
   return [
-    ...(mons.some((each) => each.name === name && !each.addr.startsWith(`${address}:`)) ? [{ prefix: 'mon rm', name }] : []),
-    ...(store === undefined
-      ? []
-      : [
-          { prefix: 'osd down', ids: [String(replica)] },
-          { prefix: 'osd destroy-actual', id: replica, yes_i_really_mean_it: true },
-        ]),
+    { prefix: 'osd down', ids: [String(replica)] },
+    { prefix: 'osd destroy-actual', id: replica, yes_i_really_mean_it: true },
   ];
+}
+
+/** A successor has the name of its predecessor's monitor, and would permanently adopt that one's address if it were still listed. */
+export async function removeDepartedMonitors(host: CephHost): Promise<void> {
+  const [{ mons }] = await askCluster<[MonitorMap]>(host, [{ prefix: 'mon dump' }]);
+  const departed = mons.filter(({ addr }) => !replicasOf(host).some(({ address }) => addr.startsWith(`${address}:`)));
+  for (const { name } of departed) await askCluster(host, [{ prefix: 'mon rm', name }]);
 }
 
 /** Resolves to whether it has created it. */

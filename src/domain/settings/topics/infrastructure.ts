@@ -115,7 +115,7 @@ export const infrastructureSettings = topic('Mesos, Calico and storage:', [
   setting('storageSize', mebibytes(leastStoreMib, 2 ** 30), {
     help:
       "the disk space that each of CephFS' three replicas takes; it can only grow " +
-      '(default: a fifth of the free space, from 4G to 100G)',
+      '(default: up to a fifth of a shared disk)',
     commands: ['up', 'rig'],
     effect: ['start'],
   }),

@@ -58,6 +58,7 @@ export const storage: Part = {
     };
   },
 
+  changeMembers: (context) => storageOn(context).removeDeparted(),
   async prepare(context) {
     const { deployment, host, paths, run, report } = context;
     if (!isControlHost(host)) return;
