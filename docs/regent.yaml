@@ -189,7 +189,7 @@ mesos-roles: ["*"]
 # (replicated, or a path that starts with /, ./ or ../)
 #storage: PATH
 
-# the disk space that each of CephFS' three replicas takes; it can only grow (default: a fifth of the free space, from 4G to 100G)
+# the disk space that each of CephFS' three replicas takes; it can only grow (default: up to a fifth of a shared disk)
 # (4096 to 1073741824 MiB, such as 512 or 2G)
 #storage-size: MIB
 

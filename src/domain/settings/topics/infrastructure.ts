@@ -113,9 +113,7 @@ export const infrastructureSettings = topic('Mesos, Calico and storage:', [
     effect: ['start'],
   }),
   setting('storageSize', mebibytes(leastStoreMib, 2 ** 30), {
-    help:
-      "the disk space that each of CephFS' three replicas takes; it can only grow " +
-      '(default: up to a fifth of a shared disk)',
+    help: "the disk space that each of CephFS' three replicas takes; it can only grow " + '(default: up to a fifth of a shared disk)',
     commands: ['up', 'rig'],
     effect: ['start'],
   }),

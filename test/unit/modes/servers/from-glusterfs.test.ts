@@ -98,7 +98,8 @@ test('an interrupted move resumes after an undeploy', allTier, () =>
     await site.undeploy(all);
     await site.deploy(all, onCeph);
     assertMoved(site);
-  }));
+  }),
+);
 
 test('work that starts just before the stop reopens the gateways, and is awaited', async () => {
   using site = await glusterfsSite();
