@@ -11,6 +11,6 @@ interface FencingActors {
 
 export const defineFencingActors = (host: StorageHost): FencingActors => ({
   surveyHosts: effect((_: undefined, signal) => host.survey(signal)),
-  findServingHost: effect((_: undefined) => host.findServingHost()),
+  findServingHost: effect<string | null, undefined>(() => host.findServingHost()),
   fenceHosts: effect((fence: Fence) => host.fence(fence).then(() => fence)),
 });

@@ -33,7 +33,8 @@ test('every suggestion has the arguments and options of its command', () => {
 });
 
 test('every suggested log exists on servers', async () => {
-  const placement = { deployment: deploymentOf({ floatingAddress: '192.0.2.100' }), host: hostOf(1), paths: hostPaths('lab') };
+  const ceph = { folder: '/opt/regent-lab/engines/ceph-1', storeMib: 4_096 };
+  const placement = { deployment: deploymentOf({ floatingAddress: '192.0.2.100', ceph }), host: hostOf(1), paths: hostPaths('lab') };
   let secrets: Secrets = {};
   for (const part of parts) secrets = { ...(await part.createSecrets?.(placement.deployment, secrets)), ...secrets };
   const units = parts.flatMap((part) => part.resources({ ...placement, secrets }).units ?? []).map(({ name }) => name);
