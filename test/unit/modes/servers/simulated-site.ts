@@ -275,7 +275,7 @@ function targetOf({ record }: Fleet, { hasImage = true, hasGlusterfs = false, ..
     mesos: engine,
     calico: engine,
     image: { tag: 'first', archive: '' },
-    ...(!hasGlusterfs && { ceph: { folder: '', storeMib: 4_096 } }),
+    ...(!hasGlusterfs && settings.values?.storage === undefined && { ceph: { folder: '', storeMib: 4_096 } }),
     values: {},
     ...settings,
   };
