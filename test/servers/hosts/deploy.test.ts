@@ -6,6 +6,7 @@ import { packBuild } from './calico-release.ts';
 import { checkKillLeader, checkSwitchover } from './failover-checks.ts';
 import { checkPowerCut, checkTotalPowerCut, checkUndeploy, readConfiguration } from './lifecycle-checks.ts';
 import { checkOtherAddressesAreClosed, checkSysctlReload } from './network-checks.ts';
+import { isFullRun } from '../../support/extent.ts';
 import { runSuggestions } from '../../support/suggestions.ts';
 import { slow } from '../../support/tags.ts';
 import { checkOperatorCommands, checkReport } from './operator-checks.ts';
@@ -148,7 +149,7 @@ deployedTest('a power cut of the host with every leading role loses no save, and
 deployedTest('a power cut of all hosts loses no etcd key', () => checkTotalPowerCut(cluster));
 
 deployedTest('all hosts write in one folder during each kind of fault, and no result is wrong', async (t) => {
-  await checkShareUnderFaults(cluster, Object.keys(shareFaults) as ShareFault[], t);
+  await checkShareUnderFaults(cluster, Object.keys(shareFaults) as ShareFault[], t, isFullRun ? 350 : 0);
   await cluster.redundant();
 });
 

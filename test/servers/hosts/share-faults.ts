@@ -53,6 +53,10 @@ class ShareWriters implements Disposable {
     return this.#results.filter((result) => result.operation === operation && result.error === undefined);
   }
 
+  get commits(): number {
+    return this.#succeeded('commit').length;
+  }
+
   /** Starts the writers that a power cut has ended. Resolves to the time until each of these hosts has committed and saved. */
   async awaitSaves(servers: readonly Server[], sinceMs = Date.now()): Promise<number> {
     for (const server of servers) {
@@ -166,12 +170,12 @@ export async function checkShareUnderFaults(
   cluster: DeployedCluster,
   faults: readonly ShareFault[],
   t: Pick<TestContext, 'diagnostic'>,
-  firstVictim = 0,
+  commitsPerFault = 0,
 ): Promise<void> {
   const { servers } = cluster.site;
   using writers = await ShareWriters.start(cluster);
   for (const [round, fault] of faults.entries()) {
-    const [victim, ...others] = [0, 1, 2].map((step) => servers[(firstVictim + round + step) % 3]) as [Server, Server, Server];
+    const [victim, ...others] = [0, 1, 2].map((step) => servers[(round + step) % 3]) as [Server, Server, Server];
     const struckMs = Date.now();
     const { working, end } = await shareFaults[fault](cluster, victim, others);
     // A save that began before the fault has taken effect shows nothing.
@@ -180,7 +184,9 @@ export async function checkShareUnderFaults(
     const endedMs = Date.now();
     await writers.awaitSaves(servers);
     await cluster.storageHealed();
-    const times = [sinceMs - struckMs, pauseMs, Date.now() - endedMs];
+    const healedMs = Date.now() - endedMs;
+    await until('the hosts have committed enough', () => writers.commits >= commitsPerFault * (round + 1), 300_000, 200);
+    const times = [sinceMs - struckMs, pauseMs, healedMs];
     t.diagnostic(
       `${fault} of ${victim.name}: struck in ${times[0]} ms, saved ${times[1]} ms later, redundant ${times[2]} ms after its end`,
     );
