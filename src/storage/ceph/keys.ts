@@ -28,7 +28,8 @@ export function keyringOf(host: CephHost, keys: CephKeys): string {
   return [
     entry('mon.', keys.mon, { mon: 'allow *' }),
     entry('client.admin', keys.admin, { mon: 'allow *', osd: 'allow *', mds: 'allow *' }),
-    entry('client.share', keys.client, { mon: 'allow r', osd: 'allow rw pool=data', mds: 'allow rw' }),
+    // Without `f`, a full store answers a create or a rename with EACCES, and so could not even be mounted.
+    entry('client.share', keys.client, { mon: 'allow r', osd: 'allow rw pool=data', mds: 'allow rwf' }),
     ...replicasOf(host).flatMap((member) => [
       entry(`osd.${member.replica}`, keys.osd, { mon: 'allow profile osd', osd: 'allow *', mgr: 'allow profile osd' }),
       entry(`mds.${daemonName(member)}`, keys.mds, { mon: 'allow profile mds', osd: 'allow rwx', mds: 'allow' }),
