@@ -122,7 +122,7 @@ async function writeStateFolder(job: RestoreJob, options: Options, output: Outpu
   // Rejects invalid options while nothing is written yet.
   const begun = readFormerDescription(name);
   const merged = mergeKeepingStorage(sources, options, { saved: settings, defaults, running: {} }, begun);
-  await storageToRestore(merged.settings, options, job.backup.id);
+  await storageToRestore(merged.settings, options, job.backup);
   const folder = await checkNotebookDir(merged);
   if (folder !== undefined) requireEmptyFolder(folder.path, readRestoreRecord(name)?.backupId);
   files.set(keyPath(name), Buffer.from(manifest.keyFile, 'base64'));

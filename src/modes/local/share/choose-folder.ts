@@ -11,6 +11,7 @@ import { regentUid } from '../../../host/owned-folder.ts';
 import { attempt } from '../../../util/attempt.ts';
 import { tryRead } from '../../../util/files.ts';
 import { shellQuote } from '../../../util/shell.ts';
+import { requireRoomFor } from '../../../storage/ceph/needs.ts';
 import { isMountPoint } from '../../../storage/host-folders/mount-table.ts';
 import { refuseNamedFiles, withAncestors } from '../../../storage/host-folders/named-files.ts';
 import { overlaps, placeOf } from '../../../storage/host-folders/place.ts';
@@ -55,11 +56,18 @@ export async function storageToStart(settings: Settings, options: Options): Prom
 }
 
 /** Like `chooseStorage`, for a restore. Its share must be empty, and the setting may come from the backup. */
-export async function storageToRestore(settings: Settings, options: Options, backupId: string): Promise<StorageFolder | undefined> {
+export async function storageToRestore(
+  settings: Settings,
+  options: Options,
+  backup: { readonly id: string; readonly bytes: number },
+): Promise<StorageFolder | undefined> {
+  // With `notebook-dir`, an unknown part of the backup goes to that folder.
+  if (settings.storage === replicated && settings.notebookDir === undefined)
+    requireRoomFor(backup.bytes / 1_024 ** 2, settings.storageSize ?? planCeph(settings).storeMib);
   if (readFormerDescription(settings.name) !== null) return chooseStorage(settings, options);
   try {
     const storage = await chooseStorage(settings, options);
-    if (storage !== undefined && existsSync(sharePath(storage))) requireEmptyShare(sharePath(storage), backupId);
+    if (storage !== undefined && existsSync(sharePath(storage))) requireEmptyShare(sharePath(storage), backup.id);
     return storage;
   } catch (error) {
     if (error instanceof RegentError && options['storage'] === undefined)

@@ -8,6 +8,7 @@ import { needsToStart } from '../../../../src/modes/local/lifecycle/needs.ts';
 import { readSavedSettings, writeSavedSettings } from '../../../../src/modes/local/settings/saved-settings.ts';
 import { planCluster } from '../../../../src/modes/local/settings/settings.ts';
 import { planCeph } from '../../../../src/modes/local/share/ceph/record.ts';
+import { storageToRestore } from '../../../../src/modes/local/share/choose-folder.ts';
 import { mergeKeepingStorage } from '../../../../src/modes/local/share/setting.ts';
 import { shareOf } from '../../../../src/modes/local/share/share.ts';
 import { trial } from './trial.ts';
@@ -77,4 +78,10 @@ test('replicated storage needs three agents, and only it has a size', () => {
   assert.throws(() => planCeph({ name: 'never-started', agents: 2 }), { message: /needs 3 agents, not 2/, next: /omit --storage/ });
   assert.throws(() => merge({ storageSize: '4G' }, null), /applies only to replicated storage/);
   assert.equal(merge({ storageSize: '5G' }, onReplicated).settings.storageSize, 5_120);
+});
+
+test('a restore is refused before it begins if the files do not fit into the store', async () => {
+  const options = { name: 'never-started', storage: 'replicated', storageSize: '4G' };
+  const restored = storageToRestore(merge(options, null).settings, options, { id: 'abc', bytes: 6 * 1_024 ** 3 });
+  await assert.rejects(restored, { message: /4096 MiB cannot hold the backup's 6144 MiB/, next: /at least 11G/ });
 });
