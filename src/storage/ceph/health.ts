@@ -8,7 +8,8 @@ import { daemonName, replicasOf, spaceFile, type CephHost } from './host.ts';
 
 export const pools = ['metadata', 'data'] as const;
 export const groupsPerPool = 8;
-const probeTimeoutMs = 2_000;
+/** For all of a probe's requests, which take seconds on a busy host. A program that has exited fails it at once. */
+const probeTimeoutMs = 8_000;
 
 export interface OsdMap {
   readonly osds: readonly { readonly osd: number; readonly uuid: string; readonly up: 0 | 1; readonly up_from: number }[];
