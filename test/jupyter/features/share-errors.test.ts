@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { createHmac } from 'node:crypto';
-import { existsSync, lstatSync, readdirSync, readFileSync, readlinkSync } from 'node:fs';
+import { existsSync, lstatSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { tryCommand } from '../../../src/util/process.ts';
@@ -87,17 +87,11 @@ describe('one failed lookup on the share', { skip: noNode, ...ci }, () => {
   });
 
   test("does not overwrite the user's settings", async () => {
-    const files = ['.bashrc', '.profile', '.ssh/config', 'python/pip.conf', 'python/pyvenv.cfg', 'python/bin/pip'].map((f) => `home/${f}`);
-    const setup = `mkdir -p home/.ssh home/python/bin; echo mine | tee ${files.join(' ')}`;
+    const files = ['.bashrc', '.profile', '.ssh/config', 'python/pip.conf'].map((f) => `home/${f}`);
+    const setup = `mkdir -p home/.ssh home/python; echo mine | tee ${files.join(' ')}`;
     await failEachLookup(setup, files, prepareHome, () => {
       for (const file of files) assert.equal(read(file), 'mine\n', file);
     });
-  });
-
-  test("does not replace the user's Python", async () => {
-    const setup = 'mkdir -p home/python/bin; ln -s /bin/sh home/python/bin/python';
-    const check = (): void => assert.equal(readlinkSync(onShare('home/python/bin/python')), '/bin/sh');
-    await failEachLookup(setup, ['home/python/bin/python'], prepareHome, check, { follow: false });
   });
 
   test("does not give a login on the share the container's home", async () => {

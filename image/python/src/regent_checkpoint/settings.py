@@ -18,7 +18,7 @@ from typing import Any
 import cloudpickle
 from IPython.core.getipython import get_ipython
 
-from regent_jupyter.packages.search_path import from_stored, to_stored
+from regent_jupyter.packages.search_path import from_stored
 
 from . import secrets, upstream
 from .hooks import Hooks, UnknownHook
@@ -108,7 +108,7 @@ def _set_autoreload(_module: object, state: dict[str, object]) -> None:
 # None is the default and is not stored.
 SETTINGS: dict[str, tuple[str, Callable[[Any], object], Callable[[Any, Any], object]]] = {
     "working directory": ("os", lambda m: m.getcwd(), lambda m, value: m.chdir(value)),
-    "sys.path": ("sys", lambda m: to_stored(m.path), _set_path),
+    "sys.path": ("sys", lambda m: m.path, _set_path),
     "locale": ("locale", _locale, lambda m, value: m.setlocale(m.LC_ALL, value)),
     "umask": ("os", _umask, lambda m, value: m.umask(value)),
     "socket timeout": ("socket", lambda m: m.getdefaulttimeout(), lambda m, value: m.setdefaulttimeout(value)),

@@ -468,7 +468,7 @@ def test_downloads_in_the_shared_cache_stay_in_use_and_nothing_there_is_deleted(
     assert not (a.cache / "models").is_symlink()
 
 
-def test_an_old_environment_migrates_offline_keeps_its_paths_and_works_after_a_rollback(world):
+def test_an_old_environment_migrates_offline_and_keeps_its_paths(world):
     a = world.container("a")
     as_released = world.create_old_environment(a)
     follow(a, [int])
@@ -502,12 +502,18 @@ def test_an_old_environment_migrates_offline_keeps_its_paths_and_works_after_a_r
     assert world.container("c").version("other") == "2"
 
 
-def test_the_search_path_in_a_checkpoint_works_after_an_upgrade_and_after_a_rollback(world):
+def test_a_new_share_gets_the_settings_of_pip_and_no_environment(world):
+    shutil.rmtree(world.old)
+    world.prepare_home(world.container("a"), world.modules)
+    assert [path.name for path in world.old.iterdir()] == ["pip.conf"]
+
+
+def test_the_search_path_in_a_checkpoint_may_name_either_folder_of_the_packages(world):
     a = world.container("a")
     kernel = a.kernel()
     old, local = (["mine", f"{venv}/{SITE}", "image"] for venv in (a.root / "shared/home/python", a.venv))
     assert kernel(f"from regent_jupyter.packages.search_path import *; print(from_stored({old}))") == str(local)
-    assert kernel(f"print(to_stored({local}))") == str(old)
+    assert kernel(f"print(from_stored({local}))") == str(local)
     assert kernel(f"sys.path.append({old[1]!r}); print(from_stored({old}))") == str([*local[:2], *old[1:]])
 
 

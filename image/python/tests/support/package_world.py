@@ -133,14 +133,22 @@ class World:
         write(folder / f"src/{name}.py", "value = 1")
         return folder
 
+    def prepare_home(self, container, modules):
+        """Runs the image's prepare-home, with its paths moved."""
+        script = (ROOTFS / "usr/lib/regent/prepare-home").read_text().replace("/usr/lib/regent/python", str(modules))
+        script = script.replace("/shared/", f"{container.root}/shared/")
+        subprocess.run(["sh", "-c", script.replace('< "/etc/skel/$file"', "< /dev/null")], check=True)
+
     def create_old_environment(self, container):
-        """Runs the image's prepare-home, with its paths moved. Returns a function that runs a command as release 0.3.0 would."""
+        """Creates the environment of the first releases, and prepares the home. Returns a function that runs a command as they would."""
         modules = self.folder / "modules"
         modules.symlink_to(self.modules)
-        script = (ROOTFS / "usr/lib/regent/prepare-home").read_text().replace("/usr/lib/regent/python", str(modules))
-        script = script.replace("/usr/bin/python3", str(SYSTEM_PYTHON)).replace("home = /usr/bin", f"home = {SYSTEM_PYTHON.parent}")
-        script = script.replace("/shared/", f"{container.root}/shared/").replace("/opt/jupyter/", f"{container.root}/opt/jupyter/")
-        subprocess.run(["sh", "-c", script.replace('< "/etc/skel/$file"', "< /dev/null")], check=True)
+        write(self.old / SITE / "regent.pth", f"{container.root}/opt/jupyter/{SITE}\n{modules}\nimport regent_pip\n")
+        write(self.old / "pyvenv.cfg", f"home = {SYSTEM_PYTHON.parent}\ninclude-system-site-packages = false\n")
+        write(self.old / "bin/pip", f'#!/bin/sh\nexec {container.root}/shared/home/python/bin/python -m pip "$@"\n', 0o755)
+        for name in ("python", "python3"):
+            (self.old / "bin" / name).symlink_to(SYSTEM_PYTHON)
+        self.prepare_home(container, modules)
         write(self.folder / "released/regent_pip.py", "")
 
         def as_released(command):

@@ -66,7 +66,7 @@ print(subprocess.check_output(["ssh", "-n", "${peer}", "python3", "-c", shlex.qu
 
     const killed = `regent-packages run sh -c 'rm -r /opt/packages/python/lib/*/site-packages/everywhere; kill -KILL $PPID'`;
     assert.equal(
-      await login(world(), 1, `${killed}; /shared/home/python/bin/python -c 'import everywhere; print(everywhere.version)'`),
+      await login(world(), 1, `${killed}; /opt/packages/python/bin/python -c 'import everywhere; print(everywhere.version)'`),
       '2',
     );
     assert.match(await run('%pip uninstall --yes everywhere'), /Successfully uninstalled everywhere-2/);

@@ -32,7 +32,7 @@ export function spareCases(current: () => Fleet): void {
     const { container } = fleet.leader;
     await fleet.api('PUT', 'contents/folder', { type: 'directory' });
     container.inside(`echo https_proxy=http://127.0.0.1:3128 > /etc/regent/egress.env
-      chpst -u regent env HOME=/shared/home /shared/home/python/bin/python -m ipykernel install --user --name cold --env COLD 1
+      chpst -u regent env HOME=/shared/home /opt/packages/python/bin/python -m ipykernel install --user --name cold --env COLD 1
       sed -i '/frozen_modules/d' /shared/home/.local/share/jupyter/kernels/cold/kernel.json`);
     const observeKernel = async (kernelspec: string): Promise<Observation> => {
       const client = await KernelClient.start(fleet, 'folder/same.ipynb', kernelspec);

@@ -18,7 +18,7 @@ HOME = f"{ROOT}/shared/home"
 SHARE_PATHS = (f"{ROOT}/shared/", f"{ROOT}/mnt/regent/share/", f"{ROOT}/mnt/regent/notebook-dir/")
 STORE = f"{HOME}/.packages"
 MANIFEST = f"{STORE}/manifest.json"
-# The environment of releases up to 0.3.0. Its packages are only read, so that a rollback finds them.
+# Holds pip.conf and editable checkouts, and perhaps the stored packages that migration.py copies.
 OLD_VENV = f"{HOME}/python"
 
 LOCAL = f"{ROOT}/opt/packages"

@@ -1,8 +1,8 @@
 """
-Copies the packages of the old environment on the share into the store.
+Copies the packages of the old environment, which releases up to 0.3.0 had on the share, into the store.
 
-An earlier release can still install there, during an upgrade or after a rollback. A new entry therefore starts another migration, of the
-groups that have changed. Deletions are not followed, so that the user can remove the old files.
+Such a release may have installed more there since a migration. A new entry therefore starts another migration, of the groups that have
+changed. Deletions are not followed, so that the user can remove the old files.
 """
 
 import os

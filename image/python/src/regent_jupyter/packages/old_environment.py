@@ -1,7 +1,4 @@
-"""
-Makes the paths of the old environment on the share lead to the local one. That environment's regent_site.pth imports this module, so after
-a rollback it gets the earlier release's module, and works as before.
-"""
+"""Makes the paths of the old environment on the share lead to the local one. That environment's regent_site.pth imports this module."""
 
 import os
 import sys

@@ -1,4 +1,4 @@
-"""A checkpoint names the user's packages by their old folder, so that its `sys.path` works after an upgrade and after a rollback."""
+"""The `sys.path` of a stored checkpoint may name the user's packages by their old folder."""
 
 import sys
 
@@ -7,17 +7,10 @@ from . import layout
 _LOCAL, _OLD = (f"{venv}/{layout.SITE_PACKAGES}" for venv in (layout.VENV, layout.OLD_VENV))
 
 
-def to_stored(path: list[str]) -> list[str]:
-    return _replace(path, [_OLD])
-
-
 def from_stored(path: list[str]) -> list[str]:
     """The old folder stays only while this process has it too, which is until the migration."""
-    return _replace(path, [_LOCAL, _OLD] if _OLD in sys.path else [_LOCAL])
-
-
-def _replace(path: list[str], folders: list[str]) -> list[str]:
     positions = [k for k, entry in enumerate(path) if entry in (_LOCAL, _OLD)]
     if sys.prefix != layout.VENV or not positions:
         return path
+    folders = [_LOCAL, _OLD] if _OLD in sys.path else [_LOCAL]
     return path[: positions[0]] + folders + [entry for entry in path[positions[0] :] if entry not in (_LOCAL, _OLD)]
