@@ -36,7 +36,7 @@ describe('one failed lookup on the share', { skip: noNode, ...ci }, () => {
     paths: string[],
     command: string[],
     check: Check,
-    { calls = lookups, follow = true, error = 'ENOTCONN' } = {},
+    { calls = lookups, error = 'ENOTCONN' } = {},
   ) {
     const trace = join(node.folder, 'trace');
     let injected = 0;
@@ -46,7 +46,7 @@ describe('one failed lookup on the share', { skip: noNode, ...ci }, () => {
         fillShare(setup);
         const fault = [`--trace=${call}`, `--inject=${call}:error=${error}:when=${k}`, ...paths.map((path) => `-P/shared/${path}`)];
         const { exitCode, stdout, stderr } = await tryCommand('strace', [
-          follow ? '-fo' : '-o',
+          '-fo',
           trace,
           ...fault,
           'chroot',

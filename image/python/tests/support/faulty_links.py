@@ -6,7 +6,7 @@ from contextlib import closing, suppress
 from regent_jupyter.kernels.link import Link
 
 # Each step of a link, by a field that only its message has.
-STEPS = {"purpose": "attach", "isNew": "hello", "number": "input", "channel": "output", "isLeaving": "leave"}
+STEPS = {"purpose": "attach", "last": "hello", "number": "input", "channel": "output", "isLeaving": "leave"}
 
 
 class FaultyLinks:

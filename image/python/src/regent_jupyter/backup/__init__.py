@@ -1,5 +1,5 @@
 """
 Writes the archive of a backup. Runs as root, with only the standard library.
 
-May import: container.share, etcd, packages.pin, regent_snapshot.
+May import: container.share, container.stale_mount, etcd, packages.pin, regent_snapshot.
 """

@@ -7,6 +7,7 @@ import sys
 from pathlib import Path
 
 from regent_jupyter.container.share import NOTEBOOK_DIR
+from regent_jupyter.container.stale_mount import mount_id_of
 
 from .packages import MANIFEST, PACKAGES_CHANGED, PackageCheck
 
@@ -76,19 +77,11 @@ def is_being_restored() -> bool:
     return True
 
 
-def mount_id(path: str) -> list[str]:
-    descriptor = os.open(path, os.O_PATH)
-    try:
-        return re.findall(r"mnt_id:\s*(\d+)", Path(f"/proc/self/fdinfo/{descriptor}").read_text())
-    finally:
-        os.close(descriptor)
-
-
 def enter_share(path: str) -> None:
     """The working directory stays in this mount, so a later unmount cannot make the share look empty."""
     os.chdir(path)
     # A share that is a subfolder of its mount is known by its marker: src/adapters/ssh/share-marker.ts.
-    if mount_id(".") == mount_id("..") and not any(Path(".regent").glob("marker.*")):
+    if mount_id_of(".") == mount_id_of("..") and not any(Path(".regent").glob("marker.*")):
         sys.exit("the shared storage is not mounted")
     if is_being_restored():
         sys.exit("the shared storage is only partly restored")
@@ -99,7 +92,7 @@ def notebook_dir_arguments(folder: str) -> tuple[list[str], list[str]]:
     if not os.path.isdir(folder):
         return [], []
     parent, name = os.path.split(folder)
-    if mount_id(folder) == mount_id(parent):
+    if mount_id_of(folder) == mount_id_of(parent):
         sys.exit("the notebook folder is not mounted")
     if os.path.isdir("notebooks") and not os.path.islink("notebooks") and os.listdir("notebooks"):
         sys.exit("/shared/notebooks is no longer a link to the notebook folder: `./regent up` repairs it")

@@ -5,6 +5,7 @@ daemon installs it. A missing or empty file means the default.
 
 import json
 from pathlib import Path
+from typing import Any
 
 FOLDER = Path("/etc/regent")
 DEFAULT_VERSIONS_MIB = 1024
@@ -35,6 +36,10 @@ def timezone_environment() -> dict[str, str]:
     return {"TZ": zone} if (zone := _read("timezone")) else {}
 
 
+def jupyter_config() -> dict[str, Any]:
+    """Only the notebook user can read it. Raises OSError until the daemon has installed it."""
+    return json.loads((FOLDER / "jupyter_server_config.json").read_bytes())
+
+
 def notebook_root() -> Path:
-    """Jupyter's root folder. Only the notebook user can read its configuration."""
-    return Path(json.loads(_read("jupyter_server_config.json"))["ServerApp"]["root_dir"])
+    return Path(jupyter_config()["ServerApp"]["root_dir"])

@@ -48,7 +48,7 @@ def stale_target(link: str, mounted: list[Mount]) -> str | None:
     with suppress(OSError):
         descriptor = os.open(link, os.O_PATH)
         try:
-            mount_id = mount_id_of(descriptor)
+            mount_id = _mount_id(descriptor)
             # A live mount is never accessed: it can block, or fail only until its servers are back.
             if mount_id not in {mount.id for mount in mounted} and not _last_paths.get(mount_id, "").startswith(DATA):
                 os.fstatvfs(descriptor)
@@ -63,17 +63,21 @@ def stale_target(link: str, mounted: list[Mount]) -> str | None:
 
 def remounted_data_path(link: str, mounted: list[Mount]) -> str | None:
     """If a link in /proc points into an earlier mount of a data folder, returns the target's path on the current one."""
-    descriptor = os.open(link, os.O_PATH)
-    try:
-        mount_id = mount_id_of(descriptor)
-    finally:
-        os.close(descriptor)
+    mount_id = mount_id_of(link)
     if not (top := _last_paths.get(mount_id, "")).startswith(DATA) or mount_id in {mount.id for mount in mounted}:
         return None
     return top.replace("\\040", " ") + os.readlink(link).removesuffix(" (deleted)")
 
 
-def mount_id_of(descriptor: int) -> str:
+def mount_id_of(path: str) -> str:
+    descriptor = os.open(path, os.O_PATH)
+    try:
+        return _mount_id(descriptor)
+    finally:
+        os.close(descriptor)
+
+
+def _mount_id(descriptor: int) -> str:
     info = Path(f"/proc/self/fdinfo/{descriptor}").read_text().split()
     return info[info.index("mnt_id:") + 1]
 

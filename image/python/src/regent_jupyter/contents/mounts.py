@@ -14,11 +14,7 @@ def mount_of(path: str, device: int) -> Mount:
     """Returns the mount of `path`, which is on `device`. A device that is mounted once, as the share is, costs no lookup of the path."""
     if not (table := _table()) or len(_entries_of(device, table)) == 1:
         return device, None
-    descriptor = os.open(path, os.O_PATH)
-    try:
-        return device, mount_id_of(descriptor)
-    finally:
-        os.close(descriptor)
+    return device, mount_id_of(path)
 
 
 def _table() -> list[bytes]:

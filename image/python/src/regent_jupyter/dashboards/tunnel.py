@@ -1,17 +1,15 @@
 """The supervisor's side: connects a link to a port of this container. After the reply, each message carries one part of the byte stream."""
 
 import asyncio
-import json
 import os
 import socket
 from contextlib import ExitStack, suppress
-from pathlib import Path
 
+from regent_jupyter.container.settings import jupyter_config
 from regent_jupyter.container.tasks import spawn
 from regent_jupyter.kernels.link import CONNECT_TIMEOUT_S, PORT, Link
 from regent_sockets import listeners
 
-CONFIG = Path("/etc/regent/jupyter_server_config.json")
 CHUNK_BYTES = 64 * 1024
 # How long Jupyter gets to close the link after the end of a response.
 CLOSE_TIMEOUT_S = 2
@@ -40,7 +38,7 @@ async def serve_port(link: Link, port: int) -> None:
 
 async def _connect(port: int) -> socket.socket | None:
     """An asyncio stream would drop a response that it has not read when a write fails, as after the refusal of an upload."""
-    jupyter = json.loads(CONFIG.read_bytes())["ServerApp"]
+    jupyter = jupyter_config()["ServerApp"]
     owners = {owner for listening, owner in await asyncio.to_thread(listeners) if listening == port}
     # Jupyter and the supervisor run as the user too.
     if owners == {os.getuid()} and port not in (jupyter["port"], PORT):

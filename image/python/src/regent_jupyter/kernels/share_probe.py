@@ -3,20 +3,20 @@
 import asyncio
 import os
 from collections.abc import Callable
+from typing import Any
 
 from regent_jupyter.container.share import HOME, reserved_bytes
 
-from .link import Json
-
+# Below the timeout of the gateway's readiness probe, so that a hanging share is not reported as a frozen Jupyter.
 TIMEOUT_S = 2
 
-_reads: dict[str, asyncio.Task[Json | None]] = {}
+_reads: dict[str, asyncio.Task[Any]] = {}
 
 
-async def read_share(key: str, read: Callable[[], Json]) -> Json | None:
+async def read_share[T](key: str, read: Callable[[], T]) -> T | None:
     """None if the share fails or hangs. Requests with one key share a thread, so that polling cannot exhaust the pool."""
 
-    async def run() -> Json | None:
+    async def run() -> T | None:
         try:
             return await asyncio.to_thread(read)
         except OSError:
@@ -30,5 +30,5 @@ async def read_share(key: str, read: Callable[[], Json]) -> Json | None:
 
 
 async def storage_state() -> str:
-    space = await read_share("storage", lambda: {"freeBlocks": os.statvfs(HOME).f_bavail})
-    return "unavailable" if space is None else "available" if space["freeBlocks"] and not reserved_bytes() else "full"
+    space = await read_share("storage", lambda: os.statvfs(HOME))
+    return "unavailable" if space is None else "available" if space.f_bavail and not reserved_bytes() else "full"

@@ -8,11 +8,10 @@ import select
 import signal
 import socket
 import time
-from collections.abc import Iterable
 from contextlib import suppress
 from pathlib import Path
 
-from regent_sessions import sessions_of
+from regent_sessions import sessions_of, signal_all
 
 LEASE_S = 3.0
 # Sends a byte as soon as the lease is valid. The supervisor waits for it before it starts a process.
@@ -23,10 +22,6 @@ SUPERVISOR_PID = Path("/etc/service/kernels/supervise/pid")
 # Lets a restarted watchdog thaw what its predecessor froze.
 FROZEN = Path("/run/regent/frozen-kernels")
 STOP_TIMEOUT_S = 0.02
-
-
-def runs_until(until: float, asked: float, is_confirmed: bool) -> float:
-    return asked + LEASE_S if is_confirmed else until
 
 
 def _now() -> float:
@@ -44,12 +39,6 @@ def _is_running(pid: int) -> bool:
         return Path(f"/proc/{pid}/stat").read_bytes().rpartition(b")")[2].split()[0] not in (b"T", b"t", b"Z", b"X")
     except (OSError, IndexError):
         return False
-
-
-def _signal(pids: Iterable[int], number: int) -> None:
-    for pid in pids:
-        with suppress(OSError):
-            os.kill(pid, number)
 
 
 class KernelLease:
@@ -81,7 +70,8 @@ class KernelLease:
 
     def renew(self, asked: float, is_confirmed: bool) -> None:
         """Applies the result of a read that began at `asked`."""
-        self.until = runs_until(self.until, asked, is_confirmed)
+        if is_confirmed:
+            self.until = asked + LEASE_S
         if _now() < self.until:
             self._is_in_use = True
             self._thaw()
@@ -121,14 +111,14 @@ class KernelLease:
                 self._frozen += new
                 with suppress(OSError):
                     FROZEN.write_text(" ".join(map(str, self._frozen)))
-            _signal(running, signal.SIGSTOP)
+            signal_all(running, signal.SIGSTOP)
             deadline = _now() + STOP_TIMEOUT_S
             while any(map(_is_running, running)) and _now() < deadline:
                 time.sleep(0.001)
 
     def _thaw(self) -> None:
         if self._frozen:
-            _signal(reversed(self._frozen), signal.SIGCONT)
+            signal_all(reversed(self._frozen), signal.SIGCONT)
             self._frozen = []
             FROZEN.unlink(missing_ok=True)
             print("Kernels and terminals continue", flush=True)

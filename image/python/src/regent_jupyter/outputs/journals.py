@@ -8,6 +8,7 @@ from dataclasses import replace
 
 from regent_jupyter.container.tasks import spawn
 from regent_jupyter.kernels.server.host import RefusedError
+from regent_jupyter.versions.version import is_within
 
 from . import store
 from .ledger import Ledger
@@ -22,10 +23,6 @@ LINGER_S = 60
 EXPIRY_S = 30 * 24 * 3600
 # The limit for all of those, which the server holds in memory.
 ENDED_BYTES = 256 << 20
-
-
-def is_below(path: str, top: str) -> bool:
-    return top in ("", path) or path.startswith(f"{top}/")
 
 
 class Journals:
@@ -55,7 +52,7 @@ class Journals:
         return found
 
     def paths_below(self, top: str) -> list[str]:
-        return sorted(path for path in self.runs_by_path().keys() | self.ledger.records.keys() if is_below(path, top))
+        return sorted(path for path in self.runs_by_path().keys() | self.ledger.records.keys() if is_within(path, top))
 
     def paths_of(self, run_ids: set[str]) -> dict[str, str]:
         return {run.id: path for path, runs in self.runs_by_path().items() for run in runs if run.id in run_ids}
@@ -78,7 +75,7 @@ class Journals:
         tasks = []
         for mirror in self._mirrors.values():
             concerned = {*(paths.get(run.id, run.path) for run in mirror.runs()), *(mirror.summary or {}).get("paths", [])}
-            if not mirror.is_loaded or any(is_below(path, top) for path in concerned):
+            if not mirror.is_loaded or any(is_within(path, top) for path in concerned):
                 tasks.append(spawn(self._refresh(mirror, is_purge)))
         if tasks:
             await asyncio.wait(tasks, timeout=timeout_s)

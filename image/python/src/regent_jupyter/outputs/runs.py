@@ -29,8 +29,6 @@ class Run:
     hint: Json | None = None
     # If a console shares the kernel, an unknown cell may be one of the console's.
     is_in_notebook: bool = True
-    # Unused, but stored journals have it.
-    connected_at: float = 0
     # queued, running or ended
     state: str = "queued"
     # The state in which the kernel was lost.

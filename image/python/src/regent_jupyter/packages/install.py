@@ -6,18 +6,13 @@ import signal
 import subprocess
 from contextlib import suppress
 
-from regent_sessions import sessions_of
+from regent_sessions import sessions_of, signal_all
 
 from . import disk, layout, migration, replica, store
 from .errors import DoesNotFit, PackagesError, warn
 
 _PR_SET_PDEATHSIG = 1
 _CHECK_DISK_EVERY_S = 0.05
-
-
-class _Failed(Exception):
-    def __init__(self, status: int) -> None:
-        self.status = status
 
 
 def save() -> None:
@@ -51,8 +46,8 @@ def run(command: list[str]) -> int:
                 with local.changing():
                     _run_installer(command)
                     local.save(shared)
-            except _Failed as failure:
-                return failure.status
+            except subprocess.CalledProcessError as failure:
+                return failure.returncode
             finally:
                 _roll_back(local)
             advice.report(unloaded)
@@ -79,14 +74,13 @@ def _run_installer(command: list[str]) -> None:
         try:
             _wait(child, is_guarded)
         except BaseException as error:
-            for pid in _stop_tree(child.pid):
-                _signal(pid, signal.SIGKILL)
+            signal_all(_stop_tree(child.pid), signal.SIGKILL)
             child.wait()
             if isinstance(error, DoesNotFit):
                 disk.free_caches()
             raise
     if child.returncode != 0:
-        raise _Failed(child.returncode if child.returncode > 0 else 128 - child.returncode)
+        raise subprocess.CalledProcessError(child.returncode if child.returncode > 0 else 128 - child.returncode, command)
 
 
 def _wait(child: subprocess.Popen[bytes], is_guarded: bool) -> None:
@@ -98,16 +92,10 @@ def _wait(child: subprocess.Popen[bytes], is_guarded: bool) -> None:
             # Freeing takes time, in which the installer must not write. uv installs out of its cache.
             stopped = _stop_tree(child.pid)
             disk.require(0, keep_cache="uv")
-            for pid in stopped:
-                _signal(pid, signal.SIGCONT)
+            signal_all(stopped, signal.SIGCONT)
 
 
 def _stop_tree(pid: int) -> list[int]:
     """The installer shares this process group, because it needs the terminal."""
-    _signal(pid, signal.SIGSTOP)
+    signal_all([pid], signal.SIGSTOP)
     return [pid, *(member for child in sessions_of(pid) for member in _stop_tree(child))]
-
-
-def _signal(pid: int, number: int) -> None:
-    with suppress(ProcessLookupError):
-        os.kill(pid, number)

@@ -16,14 +16,18 @@ _LOCK = f"{layout.STORE}/backup.lock"
 _RETRY_S = 0.1
 
 
+def try_lock(descriptor: int) -> bool:
+    try:
+        fcntl.lockf(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
+    except (BlockingIOError, PermissionError):
+        return False
+    return True
+
+
 def is_pinned() -> bool:
     """Call this after a commit: a backup that starts later reads the new manifest."""
     with open(_LOCK, "ab") as file:
-        try:
-            fcntl.lockf(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
-        except (BlockingIOError, PermissionError):
-            return True
-    return False
+        return not try_lock(file.fileno())
 
 
 @contextmanager

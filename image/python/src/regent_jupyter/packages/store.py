@@ -17,7 +17,7 @@ from pathlib import Path
 from . import archive, disk, layout, tree
 from .errors import DoesNotFit, PackagesError, warn
 from .manifest import Archive, Manifest, decode
-from .pin import is_pinned
+from .pin import is_pinned, try_lock
 
 # A backup reads names in sorted order, so it lists the archives after it has read the manifest.
 ARCHIVES = Path(layout.STORE, "zip")
@@ -113,19 +113,11 @@ def locked() -> Iterator[Store]:
             os.mkdir(folder)
     lock = os.open(f"{layout.STORE}/lock", os.O_RDWR | os.O_CREAT, 0o600)
     try:
-        if not _try_lock(lock):
+        if not try_lock(lock):
             warn("waiting for another change to the packages")
-            while not _try_lock(lock):
+            while not try_lock(lock):
                 time.sleep(_LOCK_RETRY_S)
         yield Store(lock)
     finally:
         with suppress(OSError):
             os.close(lock)
-
-
-def _try_lock(lock: int) -> bool:
-    try:
-        fcntl.lockf(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
-    except (BlockingIOError, PermissionError):
-        return False
-    return True

@@ -1,8 +1,6 @@
 """Replaces the token of a running Jupyter. Logins and connections made with the old token end; kernels and terminals keep running."""
 
 import hmac
-import json
-from pathlib import Path
 from typing import Any, override
 from weakref import WeakSet
 
@@ -10,7 +8,7 @@ from jupyter_server.serverapp import ServerApp
 from tornado.httpserver import HTTPServer
 from tornado.iostream import IOStream
 
-CONFIG = Path("/etc/regent/jupyter_server_config.json")
+from regent_jupyter.container.settings import jupyter_config
 
 
 class TrackingServer(HTTPServer):
@@ -39,7 +37,7 @@ def bind_cookies_to_token(app: ServerApp) -> None:
 def reload_token(app: ServerApp, server: TrackingServer) -> bool:
     """Returns False, and keeps the current token, if the configuration holds none."""
     try:
-        token = json.loads(CONFIG.read_bytes())["IdentityProvider"]["token"]
+        token = jupyter_config()["IdentityProvider"]["token"]
     except (OSError, ValueError, LookupError, TypeError):
         return False
     # An empty token would turn authentication off.

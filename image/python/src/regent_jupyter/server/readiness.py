@@ -1,11 +1,10 @@
 """Answers the gateway's readiness probe: 204 if this Jupyter server can save a file, 507 if not. Needs no login and sends no body."""
 
-import asyncio
 import os
 import tempfile
 from http import HTTPStatus
 from pathlib import Path
-from typing import ClassVar, override
+from typing import override
 
 from jupyter_server.auth.decorator import allow_unauthenticated
 from jupyter_server.serverapp import ServerApp
@@ -13,9 +12,7 @@ from tornado.web import RequestHandler
 
 from regent_jupyter.contents.atomic import writable_target
 from regent_jupyter.contents.staging import staged_path, staging_folder
-
-# Below the gateway's timeout, so that a hanging share is not reported as a frozen Jupyter.
-TIMEOUT_S = 2
+from regent_jupyter.kernels.share_probe import read_share
 
 
 def can_save(folder: str) -> bool:
@@ -36,9 +33,6 @@ def can_save(folder: str) -> bool:
 
 
 class ReadinessHandler(RequestHandler):
-    # Requests share one probe, so a hanging share blocks one thread at most.
-    _probe: ClassVar[asyncio.Task[bool] | None] = None
-
     @override
     def initialize(self, folder: str) -> None:
         self._folder = folder
@@ -46,11 +40,8 @@ class ReadinessHandler(RequestHandler):
     @override
     @allow_unauthenticated
     async def get(self) -> None:
-        probe = ReadinessHandler._probe
-        if probe is None or probe.done():
-            probe = ReadinessHandler._probe = asyncio.create_task(asyncio.to_thread(can_save, self._folder))
-        await asyncio.wait([probe], timeout=TIMEOUT_S)
-        self.set_status(HTTPStatus.NO_CONTENT if probe.done() and probe.result() else HTTPStatus.INSUFFICIENT_STORAGE)
+        is_ready = await read_share("/ready", lambda: can_save(self._folder))
+        self.set_status(HTTPStatus.NO_CONTENT if is_ready else HTTPStatus.INSUFFICIENT_STORAGE)
 
     @override
     def _log(self) -> None:

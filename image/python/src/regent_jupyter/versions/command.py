@@ -6,16 +6,16 @@ to this container's Jupyter, and prints the status and the body as one line of J
 import json
 import sys
 from http.client import HTTPConnection, HTTPException
-from pathlib import Path
 
-CONFIG = Path("/etc/regent/jupyter_server_config.json")
+from regent_jupyter.container.settings import jupyter_config
+
 TIMEOUT_S = 600
 
 
 def main() -> None:
     method, url = sys.argv[1:]
     try:
-        config = json.loads(CONFIG.read_text())
+        config = jupyter_config()
         server, token = config["ServerApp"], config["IdentityProvider"]["token"]
         connection = HTTPConnection(server["ip"], server["port"], timeout=TIMEOUT_S)
         connection.request(method, server.get("base_url", "/") + url, headers={"Authorization": f"token {token}"})

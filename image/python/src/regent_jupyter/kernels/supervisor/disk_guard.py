@@ -19,6 +19,7 @@ from regent_jupyter.container import share, temporary_files
 from regent_jupyter.container.disk_blame import LEAST_BYTES, MIB
 from regent_jupyter.container.disk_watch import DiskWatch, Finding, critical_bytes, free_bytes, still_writing
 from regent_jupyter.packages.disk import threshold_bytes
+from regent_sessions import signal_all
 
 from .hosted import Hosted
 from .job_runs import Run
@@ -33,12 +34,6 @@ INTERRUPT_GRACE_S = 1
 log = logging.getLogger("kernels")
 
 type Owner = Hosted | Run
-
-
-def _signal(pids: Iterable[int], number: int) -> None:
-    for pid in pids:
-        with suppress(OSError):
-            os.kill(pid, number)
 
 
 def _name_of(owner: Owner) -> str:
@@ -123,9 +118,9 @@ class DiskGuard:
             owner.notify(reason)
             if isinstance(owner, Kernel) and owner.child and owner.activity == "busy":
                 cells.add(owner.child.pid)
-        _signal(pids | cells, signal.SIGINT)
+        signal_all(pids | cells, signal.SIGINT)
         await asyncio.sleep(INTERRUPT_GRACE_S)
-        _signal(await asyncio.to_thread(still_writing, pids), signal.SIGKILL)
+        signal_all(await asyncio.to_thread(still_writing, pids), signal.SIGKILL)
 
     def _owners_of(self, pids: Iterable[int]) -> list[Owner]:
         family: set[int] = set()

@@ -99,9 +99,7 @@ class Hosted(ABC):
         is_new = request["client"] not in self._clients and request["stream"] is None
         client = self._admit(link, request)
         self.client_joined()
-        link.send(
-            {"stream": self._stream, "position": client.position, "received": client.received, "last": self._backlog.last, "isNew": is_new}
-        )
+        link.send({"stream": self._stream, "position": client.position, "received": client.received, "last": self._backlog.last})
         if is_new and (greeting := self.greeting()):
             link.send({"channel": greeting.channel, "position": client.position, "received": 0}, greeting.parts)
         sending = spawn(self._send_output(link, client))

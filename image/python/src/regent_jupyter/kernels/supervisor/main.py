@@ -1,22 +1,20 @@
 """Entry point of the service `kernels`."""
 
 import asyncio
-import json
 import logging
 import os
 import socket
 from contextlib import suppress
-from pathlib import Path
 
 from regent_jupyter import jobs
 from regent_jupyter.container import remount
+from regent_jupyter.container.settings import jupyter_config
 from regent_jupyter.container.tasks import spawn
 from regent_jupyter.dashboards.links import link_environment
 from regent_jupyter.kernels.link import PORT, SOCKET, tls_context
 
 from .service import Service, log
 
-CONFIG = Path("/etc/regent/jupyter_server_config.json")
 RETRY_S = 0.2
 
 
@@ -24,7 +22,7 @@ async def listen_to_other_containers(service: Service) -> asyncio.Server:
     """The daemon installs the address, the base URL and the secret after the container has started."""
     while True:
         with suppress(OSError, ValueError, LookupError):
-            jupyter = json.loads(CONFIG.read_bytes())["ServerApp"]
+            jupyter = jupyter_config()["ServerApp"]
             os.environ.update(link_environment(jupyter.get("base_url", "/")))
             return await asyncio.start_server(service.accept, jupyter["ip"], PORT, ssl=tls_context(socket.gethostname(), is_server=True))
         await asyncio.sleep(RETRY_S)

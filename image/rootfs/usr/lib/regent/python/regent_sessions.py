@@ -6,6 +6,8 @@ a terminal has put into the background is in a process group of its own, but in 
 import glob
 import os
 import signal
+from collections.abc import Iterable
+from contextlib import suppress
 
 
 def sessions_of(jupyter):
@@ -19,6 +21,12 @@ def sessions_of(jupyter):
             # A thread that has just ended.
             pass
     return leaders
+
+
+def signal_all(pids: Iterable[int], number: int) -> None:
+    for pid in pids:
+        with suppress(OSError):
+            os.kill(pid, number)
 
 
 def end(leaders):
