@@ -86,8 +86,8 @@ export class FileWorkload implements Workload {
     ];
     const all = [...failures, ...new Set(violations)];
     await this.#context.jupyter.purgeHistory(this.#root);
-    // After a violation the files stay for diagnosis.
-    if (violations.length === 0)
+    // After a violation or a failure the files stay for diagnosis.
+    if (all.length === 0)
       await this.#context
         .containers()[0]
         ?.purge(this.#root)

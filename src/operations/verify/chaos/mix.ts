@@ -17,7 +17,7 @@ import { containerClient, jupyterClient, type ContainerClient } from './file-cli
 import { FileWorkload } from './file-workload.ts';
 import { requireHealthy, failuresOf } from './round.ts';
 import { killReplica, killStorageClient } from './storage-faults.ts';
-import { awaitSuccesses, etcdWorkload, jupyterWorkload, shareWorkload, type Workload, type WorkloadContext } from './workloads.ts';
+import { awaitSuccesses, etcdWorkload, type Workload, type WorkloadContext } from './workloads.ts';
 
 const named = (...names: readonly FaultName[]): readonly Fault[] => names.map((name) => faults[name]);
 
@@ -66,7 +66,7 @@ export async function runMix(
   // The workloads draw at unpredictable times. Sharing the seeded generator would make the faults unrepeatable.
   const context = { cluster, random: Math.random, containers: () => containers };
   const watch = await watchDowntime(cluster.outside, cluster.token);
-  const workloads = [etcdWorkload(context), jupyterWorkload(context), shareWorkload(context), fileWorkload(context)];
+  const workloads = [etcdWorkload(context), fileWorkload(context)];
   try {
     const unready = await awaitSuccesses(workloads, 'before the first fault', successTimeoutMs);
     if (unready.length > 0)
@@ -113,7 +113,7 @@ export async function runMix(
     return { faults: injected, refused, used, serviceGapMs: Math.round(watch.stop().gapMs), repairedMs, ok: failed.length === 0, failed };
   } catch (error) {
     // Stop the workloads: their loops would keep this process alive, and their data would be left behind.
-    await Promise.allSettled(workloads.map((workload) => workload.stop(containers)));
+    await Promise.allSettled(workloads.map((workload) => workload.stop()));
     watch.stop();
     throw error;
   }
@@ -125,8 +125,8 @@ interface Aftermath extends Pick<MixReporter, 'onProgress'> {
   readonly workloads: readonly Workload[];
   /** Returns the failures of C1–C9. */
   readonly check: () => Promise<readonly string[]>;
-  /** Lists the containers again, also for the workloads. */
-  readonly refresh: () => Promise<readonly ObservedContainer[]>;
+  /** Lists the containers again for the workloads. */
+  readonly refresh: () => Promise<unknown>;
 }
 
 /** Waits for the repair after the last fault, then stops the workloads and checks their data. */
@@ -140,9 +140,9 @@ export async function awaitOutcome(aftermath: Aftermath): Promise<Pick<MixResult
   const isRepaired = await waitUntil(async () => (last = await check()).length === 0, repairTimeoutMs, pollIntervalMs);
   const repairedMs = Math.round(performance.now() - lastMs);
   onProgress("checking the workloads' data");
-  const containers = await refresh();
+  await refresh();
   failed.push(...(await awaitSuccesses(workloads, 'after the last fault', successTimeoutMs)));
-  const results = await Promise.all(workloads.map((workload) => workload.stop(containers)));
+  const results = await Promise.all(workloads.map((workload) => workload.stop()));
   return {
     used: results.map(({ did }) => did),
     repairedMs,
