@@ -1,10 +1,6 @@
 /**
  * Builds the node image: etcd, the wheels, the base (Debian and JupyterLab), and Regent's files on top. Each step ends with a rename, so
  * an interrupted build resumes after the last completed step.
- *
- *     node src/host/image/build.ts            builds what is missing; prints {tag, path} as JSON
- *     node src/host/image/build.ts --print    prints {tag, path} without building
- *     node src/host/image/build.ts --renew    downloads Debian's packages again, to get their updates
  */
 import { existsSync } from 'node:fs';
 import { cp, link, mkdir, readdir, rename, rm, stat, symlink, writeFile } from 'node:fs/promises';
@@ -20,7 +16,6 @@ import { buildExtension } from './extension.ts';
 import {
   baseLocks,
   imageSources,
-  cacheDirectory,
   imageConfig,
   nodeImage,
   renewedFile,
@@ -33,7 +28,7 @@ import {
 import { hasReportScripts } from '../needs/report-scripts.ts';
 import { installWheel } from './own-wheel.ts';
 import { resolvePackages } from './packages.ts';
-import { runDownload, inTemporaryFolder, logToStderr, packLayer, run, settleAll, timed } from './steps.ts';
+import { runDownload, inTemporaryFolder, packLayer, run, settleAll, timed } from './steps.ts';
 import { refuseUnsupported } from './unsupported.ts';
 import { fetchWheels } from './wheels.ts';
 
@@ -163,19 +158,3 @@ async function copyReportScripts(rootfs: string): Promise<void> {
     throw new MachineError('cannot build the node image: the scripts for reports are missing', { next: 'Run `./regent image`.' });
   await cp(reportScriptsDirectory, join(rootfs, 'opt/jupyter/share/jupyter/report-scripts'), { recursive: true, dereference: true });
 }
-
-async function main(): Promise<void> {
-  try {
-    const cache = cacheDirectory();
-    const { tag, path } = process.argv.includes('--print')
-      ? nodeImage(cache)
-      : await buildImage(cache, logToStderr, defaultPackages, process.argv.includes('--renew') ? new Date().toISOString() : undefined);
-    process.stdout.write(`${JSON.stringify({ tag, path })}\n`);
-  } catch (error) {
-    if (!(error instanceof MachineError)) throw error;
-    process.stderr.write(`regent: ${error.message}\n${error.next === undefined ? '' : `regent: ${error.next}\n`}`);
-    process.exitCode = 3;
-  }
-}
-
-if (import.meta.main) await main();
