@@ -6,14 +6,10 @@ import { configLimits } from '../src/config/limits.ts';
 import { describeEffect } from '../src/domain/settings/effects.ts';
 import { retiredSettings, type RetiredSetting } from '../src/domain/settings/retired.ts';
 
+const alternatives = new Intl.ListFormat('en-GB', { type: 'disjunction' });
+
 function retiredRow({ flag, values, release, reason }: RetiredSetting): string {
-  const only =
-    values === undefined
-      ? ''
-      : ` with the value ${values
-          .map((value) => `\`${value}\``)
-          .join(', ')
-          .replace(/, ([^,]*)$/, ' or $1')}`;
+  const only = values === undefined ? '' : ` with the value ${alternatives.format(values.map((value) => `\`${value}\``))}`;
   return `| \`${flag}\`${only} | ${release} | ${reason} |`;
 }
 

@@ -3,6 +3,7 @@ import { isUtf8 } from 'node:buffer';
 import { createInterface } from 'node:readline';
 import { UsageError, errorMessageOf } from '../domain/errors.ts';
 import { binarySecretError, oversizedSecretError, secretLimits } from '../domain/secrets/user-secrets.ts';
+import { readAtMost } from '../util/streams.ts';
 
 /** The lines of pasted text arrive within this time. */
 const pasteMs = 100;
@@ -12,15 +13,9 @@ const pasteMs = 100;
  * stay as they are.
  */
 export async function readValue(input: AsyncIterable<Buffer>): Promise<string> {
-  let bytes = Buffer.alloc(0);
-  try {
-    for await (const chunk of input) {
-      bytes = Buffer.concat([bytes, chunk]);
-      if (bytes.length > secretLimits.valueBytes + '\r\n'.length) throw oversizedSecretError();
-    }
-  } catch (cause) {
+  const bytes = await readAtMost(input, secretLimits.valueBytes + '\r\n'.length, oversizedSecretError).catch((cause: unknown) => {
     throw cause instanceof UsageError ? cause : new UsageError(`cannot read the value: ${errorMessageOf(cause)}`, { cause });
-  }
+  });
   if (!isUtf8(bytes)) throw binarySecretError();
   return new TextDecoder().decode(bytes).replace(/^([^\r\n]*)\r?\n$/, '$1');
 }

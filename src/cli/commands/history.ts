@@ -4,6 +4,7 @@ import { containerLabel } from '../../domain/containers/container-labels.ts';
 import { formatDowntime, type Failover, type JupyterHost } from '../../domain/monitoring/failovers.ts';
 import { describeCause, describeFaults, detailsOf, downtimeOf, type Incident, type Outage } from '../../domain/monitoring/incidents.ts';
 import { nameAt } from '../../domain/containers/naming.ts';
+import { formatTime } from '../../operations/backup/format.ts';
 import { findCluster } from '../../modes/find-target.ts';
 import type { Cluster } from '../../operations/target.ts';
 import { printResult, table, type Output } from '../../util/output.ts';
@@ -47,7 +48,7 @@ function rowOf(name: string, outage: Outage, failovers: readonly Move[]): readon
   const placeOf = ({ taskId, agent }: JupyterHost): string =>
     containerLabel(taskId, nameAt(name, 0)) + (agent === null ? '' : ` on ${agent}`);
   const places = [from, failovers.at(-1)?.to ?? to].map(placeOf);
-  return [timeOf(outage.startMs), String(incident ?? '-'), kind, ...places, formatDowntime(outage), describeCause(outage)];
+  return [formatTime(outage.startMs), String(incident ?? '-'), kind, ...places, formatDowntime(outage), describeCause(outage)];
 }
 
 /** A row for the faults and the downtime that the rows of the incident's failovers do not show, if there are any. */
@@ -61,8 +62,6 @@ function rowOfRest(incident: Incident, moves: ReadonlyMap<Outage, unknown>): (re
   const downtime = downtimeMs === 0 ? '-' : formatDowntime({ downtimeMs, isLowerBound: hasGap });
   const kind = outcome === 'ongoing' ? outcome : hasGap ? 'takeover' : 'degraded';
   return [
-    [timeOf(others[0] === faults[0] ? incident.startMs : others[0].atMs), String(id), kind, '-', '-', downtime, describeFaults(others)],
+    [formatTime(others[0] === faults[0] ? incident.startMs : others[0].atMs), String(id), kind, '-', '-', downtime, describeFaults(others)],
   ];
 }
-
-const timeOf = (atMs: number): string => new Date(atMs).toISOString().replace(/\.\d+/, '');

@@ -10,26 +10,29 @@ import { refuseData, refuseNotebookDir } from '../../domain/settings/topics/note
 import { existingParent, canAccess } from '../../util/files.ts';
 import type { Output } from '../../util/output.ts';
 import { resourcesOf } from '../../protocols/calico/resources.ts';
+import type { Options } from '../../config/options.ts';
 import { gatherSettings } from '../../config/sources.ts';
 import { error, ok, runChecks, skipped, warning, type Checks, type Finding, type Result } from '../../host/checks/result.ts';
 import { examineAgents } from '../../host/checks/agents.ts';
+import { ownImageEtcd } from '../../host/checks/etcd-release.ts';
 import { addressChecks, checkKeyPair, sharedChecks } from '../../host/checks/settings.ts';
 import { daemonSettings, missingSettings } from '../../daemon/settings.ts';
 import { labUrl } from '../../daemon/lab-url.ts';
 import { checkPrincipal } from '../../host/checks/principal.ts';
 import { checkSso } from '../../host/checks/sso.ts';
 
-type Options = Readonly<Record<string, unknown>>;
-
 export async function examineExternal(settings: Settings, options: Options, output: Output): Promise<readonly Finding[]> {
   const findings = [
     ...(await runChecks(deploymentChecks(settings, options))),
     ...(await examineAgents(settings, { cgroupVersion: null, hasExecutorWrapper: false })),
   ];
-  if (options['trial'] === false) return findings;
+  // An image that Regent has built keeps its tag in a registry.
+  const { image = '' } = settings;
+  const etcd = image === '' || /\bregent-node:[\da-f]{12}$/.test(image) ? [] : [ownImageEtcd(image)];
+  if (options['trial'] === false) return [...findings, ...etcd];
   const obstacle = options['trial'] === true ? obstacleOf(findings) : withoutTrial;
-  if (obstacle !== null) return [...findings, { id: 'trial', ...obstacle }];
-  return [...findings, ...(await (await import('./trial/run.ts')).runTrial(daemonSettings(settings), output))];
+  if (obstacle !== null) return [...findings, { id: 'trial', ...obstacle }, ...etcd];
+  return [...findings, ...(await (await import('./trial/run.ts')).runTrial(daemonSettings(settings), output)), ...etcd];
 }
 
 const withoutTrial = skipped(

@@ -50,10 +50,7 @@ export function externalTarget(selection: ExternalSelection, config: unknown): T
         selection.kind === 'socket' && config !== undefined ? readSettings(sourcesOf({ config }, process.env)) : null,
       ),
     logs: async (request, output) => (await import('./logs.ts')).printDaemonLog((await connect()).api, request, output),
-    doctor: async (settings, options, output) => [
-      ...(await (await import('./doctor.ts')).examineExternal(settings, options, output)),
-      ...(await import('./image-etcd.ts')).examineImageEtcd(settings),
-    ],
+    doctor: async (settings, options, output) => (await import('./doctor.ts')).examineExternal(settings, options, output),
     upgrade: async (options, output, approve) =>
       runIfApproved(await (await import('./upgrade.ts')).planUpgrade(await connectToActive(), options, output), approve, output),
     restore: async (request, output) => (await import('./restore.ts')).restoreForRun(request, output),

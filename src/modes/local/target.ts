@@ -4,7 +4,7 @@ import type { Cluster, Target } from '../../operations/target.ts';
 import { readClusterFiles, readConfig } from './access/cluster-files.ts';
 import { localCluster } from './cluster.ts';
 import { clusterPaths, readFormerDescription } from './description.ts';
-import { readSavedSettings, type SettingValues } from './settings/saved-settings.ts';
+import { readSavedSettings, savedSpecs, type SettingValues } from './settings/saved-settings.ts';
 
 export function localTarget(name: string): Target {
   const connect = async (): Promise<Cluster> => localCluster(name);
@@ -43,8 +43,13 @@ export function localTarget(name: string): Target {
       requireRoot();
       // A name without any cluster gets the usual error.
       const cluster = readFormerDescription(name) ?? readClusterFiles(name).cluster;
-      const saved = readSavedSettings(clusterPaths(name), cluster);
-      return (await import('./access/settings.ts')).localSettings(cluster, saved, readConfig(name));
+      const { settings, defaults, addresses } = readSavedSettings(clusterPaths(name), cluster);
+      return {
+        applies: (spec) => savedSpecs.includes(spec),
+        given: settings,
+        defaults: defaults ?? { 'egress-mode': cluster.egressMode ?? 'proxy' },
+        running: readConfig(name) ?? { ...addresses, pool: cluster.pool, image: cluster.image },
+      };
     },
     savedSettings,
   };

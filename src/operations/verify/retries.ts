@@ -1,6 +1,5 @@
 /** Retries for probes on a busy host, where a timeout may mean that this process stalled and not that the member is down. */
-import { setTimeout as delay } from 'node:timers/promises';
-import { retry } from '../../util/wait.ts';
+import { poll, retry } from '../../util/wait.ts';
 import type { ClusterView } from './cluster-view.ts';
 
 const retryIntervalMs = 100;
@@ -19,14 +18,10 @@ export function withRetries(cluster: ClusterView, retryForMs = 8_000): ClusterVi
     asRoot: (address, command) => cluster.asRoot(address, command).catch(() => cluster.asRoot(address, command)),
     etcd: {
       ...etcd,
-      async statuses(endpoints, timeoutMs) {
-        const deadlineMs = performance.now() + retryForMs;
-        for (;;) {
-          // Poll all members again, so that the statuses describe the same moment.
-          const statuses = await etcd.statuses(endpoints, timeoutMs);
-          if (statuses.length >= endpoints.length || performance.now() > deadlineMs) return statuses;
-          await delay(retryIntervalMs);
-        }
+      statuses(endpoints, timeoutMs) {
+        const isComplete = ({ length }: readonly unknown[]): boolean => length >= endpoints.length;
+        // Poll all members again, so that the statuses describe the same moment.
+        return poll(() => etcd.statuses(endpoints, timeoutMs), isComplete, retryForMs, retryIntervalMs);
       },
       members: (endpoints) => retry(() => etcd.members(endpoints), retryForMs, retryIntervalMs),
       putThroughOneGetThroughAll: (endpoints, key, value) =>

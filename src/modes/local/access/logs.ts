@@ -5,12 +5,10 @@ import { clusterPaths } from '../description.ts';
 import { readClusterFiles } from './cluster-files.ts';
 import { requireRoot } from '../../../util/require-root.ts';
 import { runInteractively } from '../../../util/interactive.ts';
+import type { LogRequest } from '../../../operations/target.ts';
 import type { Output } from '../../../util/output.ts';
 
-interface Range {
-  readonly follow: boolean;
-  readonly lines: number | undefined;
-}
+type Range = Omit<LogRequest, 'part'>;
 
 export async function printLocalLogs(cluster: string, part: string | undefined, range: Range, output: Output): Promise<number> {
   requireRoot();

@@ -1,5 +1,5 @@
 /** Probes the current state of the local cluster's masters, agents, ZooKeeper servers and storage replicas. */
-import { existsSync, readFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { shareOf } from '../share/share.ts';
 import { masterName } from '../control-plane/control-plane.ts';
 import type { LocalCluster } from '../description.ts';
@@ -42,8 +42,7 @@ export async function partStates(cluster: LocalCluster, kind: PartKind): Promise
 
 async function masterState({ runDir }: LocalCluster, url: string): Promise<PartState['state']> {
   const { principal, secretFile } = mesosCredentials(runDir);
-  // The master of release 8e28db5 has no credentials.
-  const secret = existsSync(secretFile) ? readFileSync(secretFile, 'utf8').trim() : '';
+  const secret = readFileSync(secretFile, 'utf8').trim();
   const login = Buffer.from(`${principal}:${secret}`).toString('base64');
   const metrics = await fetchText(`${url}/metrics/snapshot`, { authorization: `Basic ${login}` });
   if (metrics === null) return 'does not answer';

@@ -85,7 +85,8 @@ export async function createAgentFolders(cluster: LocalCluster, journal: Journal
     const hosts = cluster.agents.map(({ name, address }) => `${address} ${name}\n`);
     writeIfDifferent(join(run, 'hosts'), `127.0.0.1 localhost\n${hosts.join('')}`);
     writeIfDifferent(join(run, 'resolv.conf'), '');
-    const calico: readonly Bind[] = [...nameBinds(run), [folders.calicoRun, '/run/calico'], [lib, '/var/lib/calico']];
+    const names = ['hosts', 'resolv.conf'].map((file): Bind => [join(run, file), `/etc/${file}`]);
+    const calico: readonly Bind[] = [...names, [folders.calicoRun, '/run/calico'], [lib, '/var/lib/calico']];
     writeEnter(folders.enterCalico, agent, calico);
     if (cluster.mesos === 'external') {
       const namespaceFolder = join(run, 'mesos-namespace');
@@ -130,9 +131,6 @@ export function missingMounts(cluster: LocalCluster): readonly string[] {
 }
 
 type Bind = readonly [from: string, to: string];
-
-/** The private files for name resolution, from an agent's run folder. */
-const nameBinds = (run: string): readonly Bind[] => ['hosts', 'resolv.conf'].map((file) => [join(run, file), `/etc/${file}`]);
 
 function writeEnter(path: string, agent: LocalAgent, binds: readonly Bind[]): void {
   writeExecutable(

@@ -80,7 +80,7 @@ export function createCpuGroups(name: string, groups: readonly string[], mounted
     if (!hasCpu) continue;
     const local = join(root, clusterCgroup(name));
     for (const group of groups) mkdirSync(join(local, group), { recursive: true });
-    if (version === 2) for (const folder of [root, local]) enableController(join(folder, 'cgroup.subtree_control'), 'cpu', writeFileSync);
+    if (version === 2) for (const folder of [root, local]) enableController(folder, 'cpu');
   }
 }
 
@@ -93,7 +93,7 @@ export function forbidSwap(name: string, mounted = hierarchies()): void {
     if (!controllersOf(root).includes('memory')) continue;
     const cluster = join(root, clusterCgroup(name));
     mkdirSync(cluster, { recursive: true });
-    for (const folder of [root, cluster]) enableController(join(folder, 'cgroup.subtree_control'), 'memory', writeFileSync);
+    for (const folder of [root, cluster]) enableController(folder, 'memory');
     // A kernel without swap accounting lacks the file, and `doctor` warns of it.
     const limit = join(cluster, 'memory.swap.max');
     if (existsSync(limit)) writeFileSync(limit, '0');
@@ -132,27 +132,19 @@ export function capContainerCpu(name: string, groups: readonly string[], mounted
  *
  * @param write called once per controller
  */
-export function createLimitableCgroup(
-  group: string,
-  root = '/sys/fs/cgroup',
-  write: (path: string, text: string) => void = writeFileSync,
-): void {
+export function createLimitableCgroup(group: string, root = '/sys/fs/cgroup', write?: (path: string, text: string) => void): void {
   if (!existsSync(join(root, 'cgroup.controllers'))) return;
   const parts = group.split('/');
   for (const folder of [root, ...parts.map((_, depth) => join(root, ...parts.slice(0, depth + 1)))]) {
     mkdirSync(folder, { recursive: true });
-    const available = readFileSync(join(folder, 'cgroup.controllers'), 'utf8').trim().split(' ');
-    for (const controller of ['cpu', 'memory', 'pids'])
-      if (available.includes(controller)) enableController(join(folder, 'cgroup.subtree_control'), controller, write);
+    const available = controllersOf(folder);
+    for (const controller of ['cpu', 'memory', 'pids']) if (available.includes(controller)) enableController(folder, controller, write);
   }
 }
 
-function enableController(path: string, controller: string, write: (path: string, text: string) => void): void {
-  try {
-    write(path, `+${controller}`);
-  } catch {
-    // This fails on a host that is itself a container, whose root cgroup has processes. The Mesos agent then reports what is missing.
-  }
+function enableController(folder: string, controller: string, write: (path: string, text: string) => void = writeFileSync): void {
+  // This fails on a host that is itself a container, whose root cgroup has processes. The Mesos agent then reports what is missing.
+  attempt(() => write(join(folder, 'cgroup.subtree_control'), `+${controller}`));
 }
 
 /** The pids of the cluster's processes, including those in containers. */
@@ -164,26 +156,12 @@ export function clusterPids(name: string): readonly number[] {
 }
 
 function isMember(pid: string, groups: readonly string[]): boolean {
-  // A process that has exited has neither file.
-  if (!isCgroupMember(tryRead(`/proc/${pid}/cgroup`) ?? '', groups)) return false;
+  // The file has one `id:controllers:/path` line per hierarchy. A process that has exited has neither file.
+  const ancestors = tryRead(`/proc/${pid}/cgroup`)?.split(/[/\n]/) ?? [];
+  if (!groups.some((group) => ancestors.includes(group))) return false;
   const stat = tryRead(`/proc/${pid}/stat`);
   // Zombies do not count. In /proc/PID/stat the state follows the parenthesized name (proc(5)).
   return stat !== null && !/\) Z /.test(stat);
-}
-
-/**
- * Whether a process is in or below one of these cgroups.
- * @param text the content of /proc/PID/cgroup: one `id:controllers:path` line per hierarchy
- */
-function isCgroupMember(text: string, groups: readonly string[]): boolean {
-  return text.split('\n').some((line) =>
-    line
-      .split(':')
-      .slice(2)
-      .join(':')
-      .split('/')
-      .some((part) => groups.includes(part)),
-  );
 }
 
 /** The folders of a group in all hierarchies. */

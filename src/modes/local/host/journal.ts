@@ -32,7 +32,6 @@ export type Entry =
 
 export class Journal {
   readonly #file: string;
-  #lines: Set<string> | null = null;
 
   constructor(file: string) {
     this.#file = file;
@@ -50,24 +49,20 @@ export class Journal {
     mkdirSync(dirname(this.#file), { recursive: true });
     // The leading newline terminates a line that a killed writer left incomplete.
     appendFileSync(this.#file, lines.size > 0 ? `\n${line}\n` : `${line}\n`);
-    lines.add(line);
   }
 
   /** Undoes all entries, newest first, except `sparedFolder`. */
   async undo(purge: boolean, sparedFolder?: string): Promise<void> {
-    for (const entry of [...this.entries].reverse()) if (entry.kind !== 'folder' || entry.path !== sparedFolder) await undo(entry, purge);
+    for (const entry of this.entries.toReversed()) if (entry.kind !== 'folder' || entry.path !== sparedFolder) await undo(entry, purge);
   }
 
   /** Deletes the journal. Call it only once all its resources are known to be gone. */
   forget(): void {
     rmSync(this.#file, { force: true });
-    this.#lines = null;
   }
 
-  #read(): Set<string> {
-    if (this.#lines !== null) return this.#lines;
-    const text = existsSync(this.#file) ? readFileSync(this.#file, 'utf8') : '';
-    return (this.#lines = new Set(text.split('\n').filter((line) => line !== '')));
+  #read(): ReadonlySet<string> {
+    return new Set(existsSync(this.#file) ? readFileSync(this.#file, 'utf8').match(/[^\n]+/g) : []);
   }
 }
 

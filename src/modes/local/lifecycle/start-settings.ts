@@ -13,7 +13,7 @@ import { clusterPaths, readDescription } from '../description.ts';
 import { routedNetworks } from '../network/addresses.ts';
 import { savedArchivePath } from '../docker/image-archives.ts';
 import type { Phase } from '../../../util/phase.ts';
-import type { SavedSettings } from '../settings/saved-settings.ts';
+import type { StartPlan } from './start-plan.ts';
 import type { LocalSettings } from '../settings/settings.ts';
 import { etcdOf, nodeOf } from '../../../host/versions/contents.ts';
 import { commandVersion, isCommandInCopy } from '../../../host/versions/manifest.ts';
@@ -21,12 +21,7 @@ import { versions } from '../versions/store.ts';
 import { imageArchive, provideImage } from '../../../host/image/provide.ts';
 import { warnOfUnsupported } from '../../../host/image/unsupported.ts';
 
-export interface ImagePlan extends Pick<SavedSettings, 'imageInputs'> {
-  readonly settings: Settings;
-  readonly runningImage: string | null;
-  readonly lastImage?: string;
-  readonly previousRequirements?: string | undefined;
-}
+export type ImagePlan = Pick<StartPlan, 'settings' | 'imageInputs' | 'runningImage' | 'lastImage' | 'previousRequirements'>;
 
 /**
  * Converts the user's settings into a local cluster's, and builds the node image and Ceph if they are missing.

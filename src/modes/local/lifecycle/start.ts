@@ -86,17 +86,17 @@ export async function startCluster(
   // Only a restore, which supplies the data before the daemon starts, may start a partly restored cluster.
   if (beforeDaemon === undefined) concludeRestore(name);
   await checkGivenSettings(plan);
-  const folders = await prepareHost(start);
+  const { dataFolders, ...folders } = await prepareHost(start);
   const settings = await choosePorts(plan);
 
   if (!output.quiet && !output.json) output.err(`regent: cluster ${name}\n`);
-  const wanted = await prepareImage(start, folders);
+  const wanted = { ...(await localSettings(plan, start.phase, start.warn)), ...folders };
   // systemd would end a long copy at its start timeout, and begin it again for ever.
   if (!isInitSystem) await moveShareIfDue(wanted, start.phase);
   const readStallMs = beginMeasuringStalls(settings);
   const cluster = await provision(start, wanted);
   await beforeDaemon?.(cluster);
-  await showDataFolders(cluster, folders.dataFolders);
+  await showDataFolders(cluster, dataFolders);
   const containerizer = await awaitMesosAgents(start, cluster, settings);
 
   const effective = await daemonSettingsOf(cluster, settings, { containerizer, formerInspect: plan.addresses['inspect'], readStallMs });
@@ -134,11 +134,6 @@ async function choosePorts(plan: StartPlan): Promise<Settings> {
 /** Returns a function that ends the measurement and gives its result. Settings that determine the election timeout need none. */
 function beginMeasuringStalls({ name, electionMs, stallMs }: Settings): () => number | undefined {
   return electionMs === 'auto' && stallMs === undefined ? measureStalls(clusterPaths(name).state) : () => stallMs;
-}
-
-/** Builds the node image if it is missing, and returns everything that `provisionCluster` needs. */
-async function prepareImage({ plan, phase, warn }: Start, { notebookDir, storage }: HostFolders): Promise<LocalSettings> {
-  return { ...(await localSettings(plan, phase, warn)), notebookDir, storage };
 }
 
 /** Creates the agents, the share, Docker and the control plane, and warns about the networks that the cluster got. */

@@ -7,6 +7,7 @@ import { chooseNet, type ListedNetwork } from '../../../domain/egress/own-networ
 import { MachineError, RegentError, UsageError } from '../../../domain/errors.ts';
 import { isClusterName } from '../../../domain/settings.ts';
 import { isEmbeddedCalico } from '../../../host/calico.ts';
+import type { Runtime } from '../../../host/program.ts';
 import { formatNet, parseNet, parseRoutes, type TakenNet } from '../network/addresses.ts';
 import {
   readFormerDescription,
@@ -22,7 +23,8 @@ import { findShare, type ShareChoice } from '../share/choice.ts';
 import { zooKeeperServers } from '../control-plane/zookeeper.ts';
 import { contains, formatAddress, overlaps, type Network } from '../../../util/ipv4.ts';
 
-export interface LocalSettings {
+/** The settings that determine a cluster's names, folders and addresses. */
+export interface ClusterLayout {
   readonly name: string;
   readonly agents: number;
   /** Default: a free network. */
@@ -30,14 +32,8 @@ export interface LocalSettings {
   /** What `egress` lists, and what the host has routes to. A network that Regent chooses avoids both if it can. */
   readonly destinations?: { readonly listed: readonly ListedNetwork[]; readonly routed: readonly Network[] };
   readonly calicoBinDir: string;
-  /** Archive that `docker load` takes, and the tag in it. */
-  readonly imagePath: string;
   readonly imageTag: string;
-  readonly etcdProgram: string;
-  readonly nodeProgram: string;
-  /** The folder that contains `src`. */
-  readonly sourceDir: string;
-  /** Whether the programs above are in this command's versioned copy, which `provisionCluster` then creates. */
+  /** Whether the cluster's programs are in this command's versioned copy, which `provisionCluster` then creates. */
   readonly isVersioned?: boolean;
   /** Whether Regent runs the Mesos masters and agents, or the user does. */
   readonly mesos: 'embedded' | 'external';
@@ -52,31 +48,18 @@ export interface LocalSettings {
   /** Whether the setting `storage` is `replicated`. */
   readonly isReplicated?: boolean;
   readonly storageSize?: number | undefined;
+}
+
+export interface LocalSettings extends ClusterLayout, Runtime {
+  /** An archive with `imageTag`, for `docker load`. */
+  readonly imagePath: string;
+  readonly etcdProgram: string;
   /** The number of standby daemons. Default: 0. */
   readonly standbys?: number;
   /** Resources that each agent offers. */
   readonly agentCpus: number;
   readonly agentMemMib: number;
 }
-
-/** The settings that determine a cluster's names, folders and addresses. */
-export type ClusterLayout = Pick<
-  LocalSettings,
-  | 'name'
-  | 'agents'
-  | 'pool'
-  | 'destinations'
-  | 'calicoBinDir'
-  | 'imageTag'
-  | 'isVersioned'
-  | 'mesos'
-  | 'masters'
-  | 'egressMode'
-  | 'notebookDir'
-  | 'storage'
-  | 'isReplicated'
-  | 'storageSize'
->;
 
 /** The service names of the cluster's daemons. Any of them may be the active one. */
 export const daemonNames = (standbys = 0): readonly string[] => [
