@@ -49,7 +49,7 @@ const pure = ['domain', 'machines', 'labs'];
 /** Modules whose clock and randomness are injected, so that tests and the simulator can control them. */
 const clockless = [...pure, 'protocols', 'ports', 'actors', 'sim', 'inspector'];
 /** The test code that drives the simulator. A seed replays a run only if this code has no clock or randomness of its own either. */
-const simulationRuns = 'test/model/sim/{history,schedule,shrink,fill-disk}.ts';
+const simulationRuns = 'test/model/sim/{history,schedule,shrink,fill-disk,backups,keepers,keeper-faults}.ts';
 
 const clocks = ['setTimeout', 'setInterval', 'setImmediate', 'performance', 'Date', 'globalThis', 'global'];
 const ioGlobals = ['process', 'fetch', 'console', 'crypto', 'WebSocket', 'Buffer'];

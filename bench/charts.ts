@@ -1,7 +1,7 @@
 /** `node bench/charts.ts`: the legibility of each statechart, in full detail and in the view that the inspector opens with. */
+import { legibilityOf, type Legibility } from '../test/support/legibility.ts';
 import { allMachines, layoutEngine } from '../tools/statecharts.ts';
 import { layoutChart } from '#inspector/chart/layout.ts';
-import { legibilityOf, type Legibility } from '#inspector/chart/measure.ts';
 import { openingOf } from '#inspector/chart/opening.ts';
 import { definitionOf } from '#inspector/definition.ts';
 

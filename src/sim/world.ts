@@ -10,7 +10,6 @@ import type { KernelPlacement } from '../domain/jupyter/kernels.ts';
 import { quorum } from '../domain/etcd/membership.ts';
 import { defaultCommands, type StoredCommands } from '../domain/changes/operator-commands.ts';
 import type { OnQuorumLoss } from '../domain/etcd/quorum-recovery.ts';
-import { SimBackups } from './backups.ts';
 import type { SimContainers } from './containers.ts';
 import { SimDaemons, type ClusterActor } from './daemons.ts';
 import type { SimEtcd, Truth } from './etcd.ts';
@@ -84,10 +83,11 @@ export class SimWorld {
   readonly user: SimUser;
   readonly kernels: SimKernels;
   readonly jobs: SimJobs;
-  readonly backups: SimBackups;
   readonly etcdClients: SimEtcdClients;
-  readonly safety = new SafetyChecker(this, (sentence) => this.#violated(sentence));
+  readonly safety = new SafetyChecker(this, (sentence) => this.violated(sentence));
   readonly slowHost = new SlowHost(this);
+  /** The clocks of simulations that only observe this one. They follow its time. */
+  readonly observerClocks: VirtualClock[] = [];
   /** The agents whose disk is full, each with the containers that filled it. */
   readonly fullDisks = new Map<Place, readonly string[]>();
   /** The operator's desired settings. Commands are repeated until the infra etcd has stored them. */
@@ -135,16 +135,16 @@ export class SimWorld {
       bootstrapping: (initialMember, keys) => {
         rules.bootstrapping(initialMember, keys);
         if (onQuorumLoss !== 'accept-loss' && !this.#isLossAccepted && this.safety.isKeptLogIgnored(keys))
-          this.#violated(`${initialMember} bootstraps etcd and loses acknowledged writes without confirmation, although a log is left`);
+          this.violated(`${initialMember} bootstraps etcd and loses acknowledged writes without confirmation, although a log is left`);
         this.#isLossAccepted = false;
         this.etcdClients.wentBack(keys);
       },
       rebuilding: (survivor, rebuilding) => {
         rules.rebuilding(survivor, rebuilding);
         if (rebuilding.losesWrites && onQuorumLoss !== 'accept-loss' && !this.#isLossAccepted)
-          this.#violated(`recovery from ${survivor} loses acknowledged writes without confirmation`);
+          this.violated(`recovery from ${survivor} loses acknowledged writes without confirmation`);
         if (rebuilding.rivals.length > 0 && !this.#isLossAccepted)
-          this.#violated(`a second etcd cluster is forced from ${survivor}, beside that of ${rebuilding.rivals.join(', ')}`);
+          this.violated(`a second etcd cluster is forced from ${survivor}, beside that of ${rebuilding.rivals.join(', ')}`);
         // A repeated attempt keeps its survivor, even if a more up-to-date member has returned since.
         const isRepeated = this.store.survivors.at(-2)?.taskId === survivor;
         this.etcdClients.wentBack(isRepeated ? rebuilding.own : rebuilding.known);
@@ -191,29 +191,18 @@ export class SimWorld {
       decided: (place, event) => {
         this.log(place, event.sentence, { event });
         this.safety.said(place, event);
-        if (this.slowHost.isViolatedBy(event)) this.#violated(`the host is only slow, but ${place} reports: ${event.sentence}`);
+        if (this.slowHost.isViolatedBy(event)) this.violated(`the host is only slow, but ${place} reports: ${event.sentence}`);
         if (event.code === 'quorum.recovered' || event.code === 'etcd.all_members_lost') this.#isLossAccepted = false;
       },
-      failed: (place, error) => this.#violated(`the statechart of ${place} failed: ${String(error)}`),
+      failed: (place, error) => this.violated(`the statechart of ${place} failed: ${String(error)}`),
       ended: (place) => this.safety.daemonEnded(place),
     });
     this.daemons.wanted = 1 + standbys;
     this.user = new SimUser(name, this.clock, this.network, this.containers, this.gateways, {
-      never: (sentence) => this.#violated(sentence),
+      never: (sentence) => this.violated(sentence),
     });
-    this.kernels = new SimKernels(this, seed, (sentence) => this.#violated(sentence));
-    this.jobs = new SimJobs(this, seed, (sentence) => this.#violated(sentence));
-    this.backups = new SimBackups(
-      {
-        activeDaemon: () => this.store.inCharge,
-        network: this.network,
-        isHealthy: () => this.leader !== null,
-        isFaulty: () => this.lastFaultMs > 0 && this.clock.now() - this.lastFaultMs < 30_000,
-        log: (sentence) => this.log('backups', sentence),
-        violated: (sentence) => this.#violated(sentence),
-      },
-      seed,
-    );
+    this.kernels = new SimKernels(this, seed, (sentence) => this.violated(sentence));
+    this.jobs = new SimJobs(this, seed, (sentence) => this.violated(sentence));
     this.etcdClients = new SimEtcdClients(name, this.clock, this.network, this.containers, this.etcd);
   }
 
@@ -368,7 +357,7 @@ export class SimWorld {
     const endMs = this.clock.now() + forMs;
     for (;;) {
       await drainMicrotasks();
-      if (this.backups.clock.step(this.clock.now())) continue;
+      if (this.observerClocks.some((clock) => clock.step(this.clock.now()))) continue;
       this.safety.bytes();
       if (this.violations.length > 0) return false;
       if (done()) return true;
@@ -417,7 +406,7 @@ export class SimWorld {
     return left.length >= quorum(voters.length);
   }
 
-  #violated(sentence: string): void {
+  violated(sentence: string): void {
     this.violations.push(sentence);
     this.log('checker', `INVARIANT VIOLATED: ${sentence}`);
   }

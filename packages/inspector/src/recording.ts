@@ -1,16 +1,12 @@
 /** Writes and reads recordings: the ring, or a part of it, as JSON Lines. */
-import { open, rename, writeFile } from 'node:fs/promises';
+import { open } from 'node:fs/promises';
 import { createInterface } from 'node:readline';
 import type { Readable } from 'node:stream';
 import { createGunzip, gzipSync } from 'node:zlib';
-import type { InspectionEvent } from 'xstate';
 import type { Clock } from './clock.ts';
-import { createFactsTeller } from './facts-teller.ts';
 import { createFeed, headerOf, type Feed } from './feed.ts';
 import { feedVersion, type KeyFrame, type RecordingHeader, type RecordingLine, type Seq } from './feed-format.ts';
 import { fromVersion1 } from './format/version-1.ts';
-import { createRedactor } from './plain.ts';
-import { createXStateSource } from './xstate-source.ts';
 
 export interface RecordedSpan {
   /** The sequence number of the initial frame. Default: the oldest available. */
@@ -47,64 +43,6 @@ export function recordingName(title: string, toSeq: Seq): string {
 export function recordingOf(feed: Feed): Buffer {
   return gzipSync([...(recordingLines(feed) ?? [])].join(''));
 }
-
-// ---- recording a run that has no server ------------------------------------------------------------------------------------------
-
-export interface RecorderOptions {
-  /** The run's clock, such as a simulation's virtual clock. */
-  readonly clock: Pick<Clock, 'now'>;
-  readonly title: string;
-  readonly source: string;
-  /** The seed that reproduces the run. */
-  readonly seed?: string;
-  readonly run?: string;
-  readonly secrets?: readonly string[];
-  /** The minimum number of events to retain. Older ones are evicted. */
-  readonly keep?: number;
-  readonly facts?: (events: readonly unknown[]) => object | null;
-}
-
-export interface Recorder {
-  readonly feed: Feed;
-  /** For `createActor(…, { inspect })`. Several successive root actors can share it. */
-  readonly inspect: (event: InspectionEvent) => void;
-  /** Writes the file atomically. */
-  write(path: string): Promise<void>;
-}
-
-/** Records statecharts without a server, for example a failing simulation run. It sets no timers and never throws into the run. */
-export function createRecorder({
-  clock,
-  title,
-  source,
-  seed,
-  run = seed ?? title,
-  secrets = [],
-  keep = 200_000,
-  facts,
-}: RecorderOptions): Recorder {
-  const timerlessClock: Clock = { now: () => clock.now(), after: () => () => {} };
-  const feed = createFeed({ clock: timerlessClock, run, title, source, keep, ...(seed !== undefined && { seed }) });
-  const redactor = createRedactor(secrets);
-  const watched = createXStateSource({
-    isImmutable: true,
-    feed,
-    clock: timerlessClock,
-    redactor,
-    program: { id: 'main', kind: 'native', label: title },
-    ...(facts !== undefined && { facts: createFactsTeller({ feed, clock: timerlessClock, redactor, facts }) }),
-  });
-  return {
-    feed,
-    inspect: watched.inspect,
-    write: async (path) => {
-      await writeFile(`${path}.part`, recordingOf(feed));
-      await rename(`${path}.part`, path);
-    },
-  };
-}
-
-// ---- reading ---------------------------------------------------------------------------------------------------------------------
 
 /**
  * Loads a recording into a feed.

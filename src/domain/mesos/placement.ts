@@ -37,24 +37,11 @@ export function fits(offer: PlacementOffer, need: Need): boolean {
 }
 
 /**
- * Chooses the offer to launch on. Among those that fit, it prefers the agent with the lowest penalty, then the one with the fewest of the
- * cluster's containers, which spreads them over the agents. Ties go to the most free CPUs and then to the lower agent id, so that the
- * choice is deterministic.
+ * Chooses up to `count` offers to launch on. Among those that fit, it prefers the agent with the lowest penalty, then the one with the
+ * fewest of the cluster's containers, which spreads them over the agents. Ties go to the most free CPUs and then to the lower agent id, so
+ * that the choice is deterministic. It uses a heap, because a thousand agents may offer at once.
  *
- * @param load the number of the cluster's containers, by agent id
- */
-export function chooseOffer<O extends PlacementOffer>(
-  offers: readonly O[],
-  need: Need,
-  load: Readonly<Record<string, number>>,
-  distrust: AgentPenalty = noPenalty,
-): O | null {
-  return chooseOffers(offers, need, load, 1, distrust)[0] ?? null;
-}
-
-/**
- * Chooses up to `count` offers by the rule of `chooseOffer`; each choice adds to its agent's load. It uses a heap, because a thousand
- * agents may offer at once.
+ * @param load the number of the cluster's containers, by agent id. Each choice adds to it
  */
 export function chooseOffers<O extends PlacementOffer>(
   offers: readonly O[],

@@ -4,7 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { SimBackups } from '../../../src/sim/backups.ts';
+import { SimBackups } from './backups.ts';
 import { Random } from '../../../src/sim/random.ts';
 import { isFullRun } from '../../support/extent.ts';
 

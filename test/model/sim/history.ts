@@ -5,10 +5,11 @@ import type { ClusterActor } from '../../../src/sim/daemons.ts';
 import { etcdAnswersWithinMs } from '../../../src/sim/etcd-clients.ts';
 import { faultNamed, faults, type Fault } from '../../../src/sim/faults.ts';
 import { inject } from '../../../src/sim/faults/fault.ts';
-import { simulateKeepers } from '../../../src/sim/faults/keepers.ts';
 import type { Place } from '../../../src/sim/network.ts';
 import { followAdvice } from '../../../src/sim/operator.ts';
 import { Random } from '../../../src/sim/random.ts';
+import { backupsOf } from './backups.ts';
+import { simulateKeepers } from './keeper-faults.ts';
 import { checkSwitchover } from './planned-moves.ts';
 import { drawSchedule, strikesOf, withStrikes, type Schedule, type ScheduledFault } from './schedule.ts';
 import { shrink } from './shrink.ts';
@@ -93,7 +94,7 @@ export async function executeSchedule(schedule: Schedule, { compose, inspect, on
   world.startDaemon();
   followAdvice(world);
   world.jobs.begin({ hasFaults: true });
-  world.backups.begin(60_000, 0.1);
+  backupsOf(world, seed).begin(60_000, 0.1);
   for (const { strikes, overMs, endMs } of rounds) {
     for (const strike of strikes) {
       await until(strike.atMs);

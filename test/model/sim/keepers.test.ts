@@ -1,8 +1,8 @@
 /** The storage keepers under faults. Every seeded run of `./regent test sim` adds one episode. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { simulateKeepers } from '../../../src/sim/faults/keepers.ts';
-import { SimKeepers, type KeptHost } from '../../../src/sim/keepers.ts';
+import { simulateKeepers } from './keeper-faults.ts';
+import { SimKeepers, type KeptHost } from './keepers.ts';
 import { Random } from '../../../src/sim/random.ts';
 import { isFullRun } from '../../support/extent.ts';
 

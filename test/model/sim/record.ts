@@ -1,6 +1,6 @@
 /** Records a simulation run for the inspector: the daemons' statecharts in virtual time, with the faults in the event log. */
 import { createDaemonsFacts } from '../../../src/inspector/daemons-facts.ts';
-import { createRecorder, type Recorder } from '#inspector/recording.ts';
+import { createRecorder, type Recorder } from '../../support/recorder.ts';
 import { executeSchedule } from './history.ts';
 import type { Schedule } from './schedule.ts';
 import type { SimWorld, WorldOptions } from '../../../src/sim/world.ts';

@@ -7,7 +7,6 @@ import { allMachines, layoutEngine } from '../../../tools/statecharts.ts';
 import { fonts, graphOf, triggerOf, type TransitionRef } from '#inspector/chart/graph.ts';
 import { layoutChart, type Box, type Chart } from '#inspector/chart/layout.ts';
 import { machineJson } from '#inspector/chart/machine-json.ts';
-import { legibilityOf, type Legibility } from '#inspector/chart/measure.ts';
 import { openingOf, type Opening } from '#inspector/chart/opening.ts';
 import { isAlong, segmentsOf } from '#inspector/chart/segments.ts';
 import { svgOf } from '#inspector/chart/svg.ts';
@@ -19,6 +18,7 @@ import { failoverMachine } from '../../../src/machines/failover/failover.machine
 import { within } from '../../support/deadline.ts';
 import { storageMachine } from '../../../src/machines/storage/storage.machine.ts';
 import { differences } from '../../../src/cli/generated-files.ts';
+import { legibilityOf, type Legibility } from '../../support/legibility.ts';
 
 const machines: AnyStateMachine[] = [];
 const charts: Chart[] = [];

@@ -10,10 +10,10 @@ import { test } from 'node:test';
 import { createWebSocketInspector } from '@statelyai/inspect';
 import { createActor, createMachine } from 'xstate';
 import { attachInspector } from '#inspector/attach.ts';
-import { createRecorder } from '#inspector/recording.ts';
 import { startDemo } from '../../../src/sim/demo/start.ts';
 import { startLab } from '../../../src/labs/runner/live-lab.ts';
 import { protocols } from '../../../src/labs/labs.ts';
+import { createRecorder } from '../../support/recorder.ts';
 import { manualClock, isFrame, openViewer, realClock } from './parts.ts';
 
 const main = resolve(import.meta.dirname, '../../../src/bin/regent.ts');

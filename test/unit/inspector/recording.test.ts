@@ -6,9 +6,10 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { gunzipSync, gzipSync } from 'node:zlib';
 import { createActor, setup } from 'xstate';
-import { createRecorder, openRecording, recordingLines, recordingOf } from '#inspector/recording.ts';
+import { openRecording, recordingLines, recordingOf } from '#inspector/recording.ts';
 import { feedVersion } from '#inspector/feed-format.ts';
 import { frameOf } from '#inspector/feed-state.ts';
+import { createRecorder } from '../../support/recorder.ts';
 import { manualClock } from './parts.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'inspector-recording-'));

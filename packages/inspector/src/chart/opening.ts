@@ -3,7 +3,6 @@ import type { MachineDefinition, StateDefinition } from '../feed-format.ts';
 import { fonts, type ChartOptions } from './graph.ts';
 import type { Chart } from './layout.ts';
 import { mainPathOf } from './main-path.ts';
-import { scaleToFit } from './measure.ts';
 import { pathTo, statesIn } from './tree.ts';
 
 /** The smallest scale at which a chart opens, which gives labels of 10 px. A chart that does not fit then has to be panned. */
@@ -82,4 +81,9 @@ export function statesMatching({ root }: MachineDefinition, text: string): reado
 /** Normalizes text for searching, so that "Hosting-Jupyter" finds `hostingJupyter`. */
 function normalized(text: string): string {
   return text.toLowerCase().replaceAll(/[\s_-]/g, '');
+}
+
+/** The scale at which the whole chart fits the drawing area of a 1440 × 900 screen. It enlarges by at most 10 %. */
+export function scaleToFit({ width, height }: Pick<Chart, 'width' | 'height'>): number {
+  return Math.min(1.1, 1_110 / width, 570 / height);
 }

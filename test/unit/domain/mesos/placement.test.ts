@@ -1,15 +1,11 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import * as fc from 'fast-check';
-import {
-  chooseOffer,
-  chooseOffers,
-  fits,
-  type AgentPenalty,
-  type Need,
-  type PlacementOffer,
-} from '../../../../src/domain/mesos/placement.ts';
+import { chooseOffers, fits, type AgentPenalty, type Need, type PlacementOffer } from '../../../../src/domain/mesos/placement.ts';
 import { law } from '../../../support/laws.ts';
+
+const chooseOffer = (list: readonly PlacementOffer[], need: Need, load: Record<string, number>, distrust?: AgentPenalty) =>
+  chooseOffers(list, need, load, 1, distrust)[0] ?? null;
 
 /** Few distinct values, so that offers often tie. */
 const millis = fc.constantFrom(0, 499, 500, 501, 1_000, 2_000);

@@ -3,12 +3,12 @@
  * the daemons, so they have their own generator, clock and network.
  */
 import { createActor, type ActorRefFrom } from 'xstate';
-import { composeFencing, keeperReportOf } from '../composition.ts';
-import { watchedBy, type Answer, type Member } from '../domain/storage/fencing.ts';
-import type { Admission, Fence, Round, StorageHost } from '../ports/storage-host.ts';
-import { Network, type Place } from './network.ts';
-import type { Random } from './random.ts';
-import { VirtualClock } from './virtual-clock.ts';
+import { composeFencing, keeperReportOf } from '../../../src/composition.ts';
+import { watchedBy, type Answer, type Member } from '../../../src/domain/storage/fencing.ts';
+import type { Admission, Fence, Round, StorageHost } from '../../../src/ports/storage-host.ts';
+import { Network, type Place } from '../../../src/sim/network.ts';
+import type { Random } from '../../../src/sim/random.ts';
+import { VirtualClock } from '../../../src/sim/virtual-clock.ts';
 
 const answerTimeoutMs = 400;
 /** For this long after a host's last fault, a decision against it may still take effect. */

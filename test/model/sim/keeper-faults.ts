@@ -1,7 +1,7 @@
 /** The faults of the storage keepers' simulation, and its runs. */
-import { watchedBy } from '../../domain/storage/fencing.ts';
-import { SimKeepers, type KeptHost } from '../keepers.ts';
-import { Random } from '../random.ts';
+import { watchedBy } from '../../../src/domain/storage/fencing.ts';
+import { SimKeepers, type KeptHost } from './keepers.ts';
+import { Random } from '../../../src/sim/random.ts';
 
 /** From a single fault until the remaining hosts can write again, without Ceph's own pause. */
 const recoveryMs = 8_000;

@@ -3,14 +3,15 @@
  * and timers, and only observe the cluster, so they change nothing else in a simulation run.
  */
 import { createActor, type ActorRefFrom } from 'xstate';
-import { backupStatusOf, composeBackups } from '../composition.ts';
-import { expiredBackups, type Backup, type BackupHistory, type BackupPolicy } from '../domain/backup/backups.ts';
-import type { RegentEvent } from '../domain/events/catalog.ts';
-import { Queues } from '../domain/queues.ts';
-import type { BackupStore } from '../ports/backup-store.ts';
-import { Network, type Place } from './network.ts';
-import { Random } from './random.ts';
-import { VirtualClock } from './virtual-clock.ts';
+import { backupStatusOf, composeBackups } from '../../../src/composition.ts';
+import { expiredBackups, type Backup, type BackupHistory, type BackupPolicy } from '../../../src/domain/backup/backups.ts';
+import type { RegentEvent } from '../../../src/domain/events/catalog.ts';
+import { Queues } from '../../../src/domain/queues.ts';
+import type { BackupStore } from '../../../src/ports/backup-store.ts';
+import { Network, type Place } from '../../../src/sim/network.ts';
+import { Random } from '../../../src/sim/random.ts';
+import { VirtualClock } from '../../../src/sim/virtual-clock.ts';
+import type { SimWorld } from '../../../src/sim/world.ts';
 
 const minuteMs = 60_000;
 const tickMs = 5_000;
@@ -271,4 +272,19 @@ export class SimBackups {
         }),
     };
   }
+}
+
+/** Adds backups to a simulated cluster. */
+export function backupsOf(world: SimWorld, seed: number): SimBackups {
+  const site: BackupSite = {
+    activeDaemon: () => world.store.inCharge,
+    network: world.network,
+    isHealthy: () => world.leader !== null,
+    isFaulty: () => world.lastFaultMs > 0 && world.clock.now() - world.lastFaultMs < 30_000,
+    log: (sentence) => world.log('backups', sentence),
+    violated: (sentence) => world.violated(sentence),
+  };
+  const backups = new SimBackups(site, seed);
+  world.observerClocks.push(backups.clock);
+  return backups;
 }

@@ -1,7 +1,8 @@
 /** Legibility metrics of a chart, for comparing layout changes. */
-import { fonts, titleAt } from './graph.ts';
-import type { Box, Chart } from './layout.ts';
-import { isCrossing, isOverlapping, isThrough, lengthOf, segmentsOf } from './segments.ts';
+import { fonts, titleAt } from '#inspector/chart/graph.ts';
+import type { Box, Chart } from '#inspector/chart/layout.ts';
+import { scaleToFit } from '#inspector/chart/opening.ts';
+import { isCrossing, isOverlapping, isThrough, lengthOf, segmentsOf } from '#inspector/chart/segments.ts';
 
 export interface Legibility {
   /** The number of points at which two arrows cross. */
@@ -14,10 +15,7 @@ export interface Legibility {
   readonly labelPx: number;
 }
 
-/** The size of the drawing area on a 1440 × 900 screen. */
-const usualView = { width: 1_110, height: 570 } as const;
-
-export function legibilityOf(chart: Chart, view: { readonly width: number; readonly height: number } = usualView): Legibility {
+export function legibilityOf(chart: Chart): Legibility {
   const edges = chart.edges.map((edge) => ({ edge, segments: segmentsOf(edge.points) }));
   let crossings = 0;
   for (const [index, { edge, segments }] of edges.entries()) {
@@ -38,7 +36,7 @@ export function legibilityOf(chart: Chart, view: { readonly width: number; reado
     crossings,
     overlaps,
     length: Math.round(edges.reduce((sum, { segments }) => sum + segments.reduce((all, segment) => all + lengthOf(segment), 0), 0)),
-    labelPx: Math.round(10 * fonts.label * scaleToFit(chart, view)) / 10,
+    labelPx: Math.round(10 * fonts.label * scaleToFit(chart)) / 10,
   };
 }
 
@@ -48,9 +46,4 @@ function textsOf({ x, y, title, lines }: Chart['states'][number]): readonly Box[
     ...(title === '' ? [] : [{ x: x + titleAt.x, y: y + 4, width: 8 * title.length, height: titleAt.y - 4 }]),
     ...lines.map((line) => ({ x: x + line.x, y: y + line.y - fonts.line, width: line.width, height: fonts.line })),
   ];
-}
-
-/** The scale at which the whole chart fits the view. It enlarges by at most 10 %. */
-export function scaleToFit(chart: Pick<Chart, 'width' | 'height'>, view: Pick<Chart, 'width' | 'height'> = usualView): number {
-  return Math.min(1.1, view.width / chart.width, view.height / chart.height);
 }
