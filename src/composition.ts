@@ -8,13 +8,10 @@ import { fenced } from './actors/fence.ts';
 import { defineFencingActors } from './actors/fencing.actors.ts';
 import { withOrderedWrites, listedAfterChanges } from './actors/ordered-calls.ts';
 import {
-  defineAddLearnerActor,
   defineCallElectionActor,
-  defineTransferLeadershipActor,
-  defineListMembersActor,
-  definePromoteMemberActor,
+  defineMembershipActors,
   defineReadStatusesActor,
-  defineRemoveMemberActor,
+  defineTransferLeadershipActor,
   type Pause,
 } from './actors/etcd.actors.ts';
 import { defineRecoveryActors } from './actors/etcd-recovery.actors.ts';
@@ -23,36 +20,19 @@ import { defineEvacuationActors, defineListRemovalCostsActor, defineSendRosterAc
 import { defineLeaseActions, defineLeaseActors } from './actors/lease.actors.ts';
 import { defineWatchPressureActor } from './actors/load.actors.ts';
 import { defineMarkerActors } from './actors/marker.actors.ts';
+import { defineSubscriptionActor, defineTaskActors, defineTearDownActor, type TaskTemplate } from './actors/mesos.actors.ts';
 import {
-  defineKillTaskActor,
-  defineLaunchActor,
-  defineSubscriptionActor,
-  defineTearDownActor,
-  type TaskTemplate,
-} from './actors/mesos.actors.ts';
-import {
-  defineCleanUpActor,
-  defineFollowReportsActor,
-  defineListSnapshotsActor,
+  defineContainerActors,
+  defineNodeWatchActors,
   defineProbeStorageActor,
-  defineProvisionActor,
   definePublishNamesActor,
   defineRenewCertificatesActor,
-  defineRestoreSnapshotActor,
-  defineSaveSnapshotActor,
-  defineStartEtcdActor,
-  defineHealthCheckActor,
+  defineSnapshotActors,
   type EtcdTuning,
 } from './actors/node.actors.ts';
 import { defineRolloutActors } from './actors/rollout.actors.ts';
 import { toleratingSlowFollowers } from './actors/slow-followers.ts';
-import {
-  defineClearNamesActor,
-  defineLoadClusterActor,
-  defineRecordIntentActor,
-  defineSaveFrameworkIdActor,
-  defineSaveCommandsActor,
-} from './actors/store.actors.ts';
+import { defineStoreActors } from './actors/store.actors.ts';
 import { backupsMachine } from './machines/backups/backups.machine.ts';
 import type { Instant } from './machines/backups/setup.ts';
 import { certificatesMachine } from './machines/containers/certificates.machine.ts';
@@ -111,7 +91,6 @@ export function composeCluster(ports: Ports, options: CompositionOptions) {
   const earlyFence = new EarlyFence({ ...ports, store: rosterVersions.store }, pause);
   const fencedPorts = fenced(earlyFence.ports);
   const { store, scheduler, etcd, shell } = fencedPorts;
-  const members = listedAfterChanges(etcd);
   const polled: Ports['etcd'] = { ...etcd, statuses: (nodes, timeoutMs, isEnough) => etcd.statuses(nodes, stretch(timeoutMs), isEnough) };
   const { surveyLogs, saveLog, ...recoveryActors } = defineRecoveryActors({ etcd: polled, shell, store });
   const origin = new EtcdOrigin(onEtcdSeeded);
@@ -121,26 +100,17 @@ export function composeCluster(ports: Ports, options: CompositionOptions) {
       daemonLease: daemonLeaseMachine.provide({ actors: defineLeaseActors(store.lock, pause), actions: defineLeaseActions(store.lock) }),
       load: loadMachine.provide({ actors: { watchPressure: defineWatchPressureActor(readLoad, pause) } }),
       fenceLostLeader: defineFenceLostLeaderActor(earlyFence),
-      loadCluster: defineLoadClusterActor(store),
-      saveFrameworkId: defineSaveFrameworkIdActor(store),
+      ...defineStoreActors(store),
       publishNames: definePublishNamesActor(shell, store),
-      clearNames: defineClearNamesActor(store),
       tearDown: defineTearDownActor(scheduler, store),
-      saveCommands: defineSaveCommandsActor(store),
       certificates: certificatesMachine.provide({ actors: { renewCertificates: defineRenewCertificatesActor(shell, store) } }),
       recovery: recoveryMachine.provide({ actors: recoveryActors }),
       transferLeadership,
       container: containerMachine.provide({
         actors: {
-          recordIntent: defineRecordIntentActor(store),
-          launch: defineLaunchActor(scheduler, task),
-          killTask: defineKillTaskActor(scheduler),
-          provision: defineProvisionActor(shell),
-          startEtcd: defineStartEtcdActor(shell, task, tuning, origin),
-          nodeWatch: nodeWatchMachine.provide({
-            actors: { followReports: defineFollowReportsActor(shell), checkHealth: defineHealthCheckActor(shell) },
-          }),
-          cleanUp: defineCleanUpActor(shell, etcd, store),
+          ...defineTaskActors(scheduler, store, task),
+          ...defineContainerActors(fencedPorts, task, tuning, origin),
+          nodeWatch: nodeWatchMachine.provide({ actors: defineNodeWatchActors(shell) }),
         },
       }),
       mesosSession: mesosSessionMachine.provide({
@@ -154,15 +124,7 @@ export function composeCluster(ports: Ports, options: CompositionOptions) {
         },
       }),
       membership: membershipMachine.provide({
-        actors: {
-          surveyMembers: recoveryActors.surveyMembers,
-          surveyLogs,
-          saveLog,
-          listMembers: defineListMembersActor(members),
-          addLearner: defineAddLearnerActor(members),
-          promoteMember: definePromoteMemberActor(members),
-          removeMember: defineRemoveMemberActor(members),
-        },
+        actors: { surveyMembers: recoveryActors.surveyMembers, surveyLogs, saveLog, ...defineMembershipActors(listedAfterChanges(etcd)) },
       }),
       failover: failoverMachine.provide({
         actors: { ...defineFailoverActors(fencedPorts, earlyFence, origin, rosterVersions), transferLeadership },
@@ -174,13 +136,7 @@ export function composeCluster(ports: Ports, options: CompositionOptions) {
       rollout: rolloutMachine.provide({ actors: defineRolloutActors(store, shell) }),
       storage: storageMachine.provide({ actors: { probeStorage: defineProbeStorageActor(shell) } }),
       marker: markerMachine.provide({ actors: defineMarkerActors(shell, store, (ms, signal) => pause(stretch(ms), signal)) }),
-      snapshots: snapshotsMachine.provide({
-        actors: {
-          listSnapshots: defineListSnapshotsActor(shell, now),
-          saveSnapshot: defineSaveSnapshotActor(shell, etcd),
-          restoreSnapshot: defineRestoreSnapshotActor(shell),
-        },
-      }),
+      snapshots: snapshotsMachine.provide({ actors: defineSnapshotActors(shell, etcd, now) }),
     },
   });
   return withStretchedDelays(machine, stretch);

@@ -73,8 +73,22 @@ export function defineCallElectionActor(etcd: EtcdCluster) {
   );
 }
 
-export function defineListMembersActor(etcd: EtcdCluster) {
-  return effect<readonly ListedMember[], { endpoints: readonly ReachableNode[] }>(({ endpoints }) => etcd.members(endpoints));
+export function defineMembershipActors(etcd: EtcdCluster) {
+  return {
+    listMembers: effect<readonly ListedMember[], Endpoints>(({ endpoints }) => etcd.members(endpoints)),
+
+    addLearner: effect<void, Endpoints & { peerUrl: string }>(async ({ endpoints, peerUrl }, signal) => {
+      // An earlier call may have been applied although its response was lost. Check first, so that the member is not added twice.
+      const listed = await etcd.members(endpoints);
+      if (listed.some(({ peerUrls }) => peerUrls.includes(peerUrl))) return;
+      signal.throwIfAborted();
+      await etcd.addLearner(endpoints, peerUrl);
+    }),
+
+    promoteMember: effect<void, Endpoints & { memberId: string }>(({ endpoints, memberId }) => etcd.promote(endpoints, memberId)),
+
+    removeMember: effect<void, Endpoints & { memberId: string }>(({ endpoints, memberId }) => etcd.remove(endpoints, memberId)),
+  };
 }
 
 /**
@@ -102,22 +116,4 @@ export function defineTransferLeadershipActor(etcd: EtcdCluster, shell: NodeShel
     signal.throwIfAborted();
     await etcd.moveLeader(leader, next.memberId);
   });
-}
-
-export function defineAddLearnerActor(etcd: EtcdCluster) {
-  return effect<void, { endpoints: readonly ReachableNode[]; peerUrl: string }>(async ({ endpoints, peerUrl }, signal) => {
-    // An earlier call may have been applied although its response was lost. Check first, so that the member is not added twice.
-    const listed = await etcd.members(endpoints);
-    if (listed.some(({ peerUrls }) => peerUrls.includes(peerUrl))) return;
-    signal.throwIfAborted();
-    await etcd.addLearner(endpoints, peerUrl);
-  });
-}
-
-export function definePromoteMemberActor(etcd: EtcdCluster) {
-  return effect<void, Endpoints & { memberId: string }>(({ endpoints, memberId }) => etcd.promote(endpoints, memberId));
-}
-
-export function defineRemoveMemberActor(etcd: EtcdCluster) {
-  return effect<void, Endpoints & { memberId: string }>(({ endpoints, memberId }) => etcd.remove(endpoints, memberId));
 }

@@ -20,16 +20,18 @@ export function defineSubscriptionActor(mesos: MesosScheduler) {
   });
 }
 
-export function defineLaunchActor(mesos: MesosScheduler, template: TaskTemplate) {
-  return effect<void, { intent: LaunchIntent; offer: PlacementOffer }>(async ({ intent, offer }) => {
-    const storagePath = storagePathOf(offer, template);
-    const { taskId, agentId } = intent;
-    await mesos.launch(offer.offerId, nodeTaskInfo({ ...template, ...intent.spec, taskId, agentId, storagePath }));
-  });
-}
+export function defineTaskActors(mesos: MesosScheduler, store: ClusterStore, template: TaskTemplate) {
+  return {
+    recordIntent: effect<void, { intent: LaunchIntent }>(({ intent }) => store.saveIntent(intent)),
 
-export function defineKillTaskActor(mesos: MesosScheduler) {
-  return effect<void, { taskId: string; agentId: string | null }>(({ taskId, agentId }) => mesos.kill(taskId, agentId));
+    launch: effect<void, { intent: LaunchIntent; offer: PlacementOffer }>(async ({ intent, offer }) => {
+      const storagePath = storagePathOf(offer, template);
+      const { taskId, agentId } = intent;
+      await mesos.launch(offer.offerId, nodeTaskInfo({ ...template, ...intent.spec, taskId, agentId, storagePath }));
+    }),
+
+    killTask: effect<void, { taskId: string; agentId: string | null }>(({ taskId, agentId }) => mesos.kill(taskId, agentId)),
+  };
 }
 
 /** Tears down the framework before erasing its stored state, so that the teardown can be retried after a crash between the two. */

@@ -8,6 +8,7 @@ import { currentSnapshotAgeMs, type Snapshot } from '../domain/etcd/snapshots.ts
 import type { ClusterStore } from '../ports/cluster-store.ts';
 import type { EtcdCluster } from '../ports/etcd-cluster.ts';
 import type { NodeShell, Provisioned, ProvisionOptions, NodeCheckResult } from '../ports/node-shell.ts';
+import type { Ports } from '../ports/ports.ts';
 import { effect } from './effect.ts';
 import type { EtcdOrigin } from './etcd-origin.ts';
 import type { TaskTemplate } from './mesos.actors.ts';
@@ -19,40 +20,49 @@ export interface EtcdTuning {
   readonly etcdQuota?: number | undefined;
 }
 
-export function defineProvisionActor(shell: NodeShell) {
-  return effect<Provisioned, { node: ReachableNode } & ProvisionOptions>(({ node, ...options }, signal) =>
-    shell.provision(node, options, signal),
-  );
-}
-
-export function defineStartEtcdActor(
-  shell: NodeShell,
+export function defineContainerActors(
+  { shell, etcd, store }: Omit<Ports, 'scheduler'>,
   task: Pick<TaskTemplate, 'clusterName' | 'memMillis' | 'cpusMillis'>,
   tuning: EtcdTuning,
   origin: EtcdOrigin,
 ) {
-  return effect<
-    void,
-    { node: ReachableNode; initialCluster: string; initialClusterState: 'new' | 'existing'; memMillis?: number; cpusMillis?: number }
-  >(async ({ node, initialCluster, initialClusterState, memMillis = task.memMillis, cpusMillis = task.cpusMillis }, signal) => {
-    const members = initialCluster.split(',').map((member) => member.replace(/=.*$/s, ''));
-    const seed = await shell.startEtcd(
-      node,
-      {
-        name: node.taskId,
-        initialCluster,
-        initialClusterState,
-        // etcd derives member ids from the addresses and the token. Addresses are reused, so the token includes the unique task ids.
-        clusterToken: `${task.clusterName}-of-${members.join('-')}`,
-        heartbeatMs: tuning.heartbeatMs,
-        electionMs: tuning.electionMs,
-        limits: etcdLimits(memMillis / 1000, tuning.etcdQuota),
-        cpus: Math.ceil(cpusMillis / 1000),
-      },
-      signal,
-    );
-    if (seed !== null) origin.note(node.taskId, members, seed);
-  });
+  return {
+    provision: effect<Provisioned, { node: ReachableNode } & ProvisionOptions>(({ node, ...options }, signal) =>
+      shell.provision(node, options, signal),
+    ),
+
+    startEtcd: effect<
+      void,
+      { node: ReachableNode; initialCluster: string; initialClusterState: 'new' | 'existing'; memMillis?: number; cpusMillis?: number }
+    >(async ({ node, initialCluster, initialClusterState, memMillis = task.memMillis, cpusMillis = task.cpusMillis }, signal) => {
+      const members = initialCluster.split(',').map((member) => member.replace(/=.*$/s, ''));
+      const seed = await shell.startEtcd(
+        node,
+        {
+          name: node.taskId,
+          initialCluster,
+          initialClusterState,
+          // etcd derives member ids from the addresses and the token. Addresses are reused, so the token includes the unique task ids.
+          clusterToken: `${task.clusterName}-of-${members.join('-')}`,
+          heartbeatMs: tuning.heartbeatMs,
+          electionMs: tuning.electionMs,
+          limits: etcdLimits(memMillis / 1000, tuning.etcdQuota),
+          cpus: Math.ceil(cpusMillis / 1000),
+        },
+        signal,
+      );
+      if (seed !== null) origin.note(node.taskId, members, seed);
+    }),
+
+    /** Discards the connections, pinned host key and stored intent of a lost container. */
+    cleanUp: effect<void, { taskId: string; node: ReachableNode | null; containerId: string | null }>(async ({ taskId, node }) => {
+      if (node !== null) {
+        shell.forget(node);
+        etcd.forget(node.address);
+      }
+      await store.deleteIntent(taskId);
+    }),
+  };
 }
 
 /** Renews the certificates of every provisioned container in the store. A failure in one does not block the others. */
@@ -68,33 +78,22 @@ export function defineRenewCertificatesActor(shell: NodeShell, store: ClusterSto
   });
 }
 
-export function defineFollowReportsActor(shell: NodeShell) {
-  return fromCallback<AnyEventObject, { node: ReachableNode }, AnyEventObject>(({ input, sendBack }) => {
-    const watch = shell.watch(input.node, (event) => {
-      if (event.kind === 'died') sendBack({ type: 'service.died', service: event.service, wanted: event.isRequested });
-      else if (event.kind === 'kernelEnded') sendBack({ type: 'kernel.ended', notebook: event.notebook, outOfMemory: event.outOfMemory });
-      else if (event.kind === 'kernels') sendBack({ type: 'kernels.listed', kernels: event.kernels });
-      else if (event.kind === 'disconnected') sendBack({ type: 'connection.lost', why: event.why });
-    });
-    return () => watch.stop();
-  });
-}
+export function defineNodeWatchActors(shell: NodeShell) {
+  return {
+    followReports: fromCallback<AnyEventObject, { node: ReachableNode }, AnyEventObject>(({ input, sendBack }) => {
+      const watch = shell.watch(input.node, (event) => {
+        if (event.kind === 'died') sendBack({ type: 'service.died', service: event.service, wanted: event.isRequested });
+        else if (event.kind === 'kernelEnded') sendBack({ type: 'kernel.ended', notebook: event.notebook, outOfMemory: event.outOfMemory });
+        else if (event.kind === 'kernels') sendBack({ type: 'kernels.listed', kernels: event.kernels });
+        else if (event.kind === 'disconnected') sendBack({ type: 'connection.lost', why: event.why });
+      });
+      return () => watch.stop();
+    }),
 
-export function defineHealthCheckActor(shell: NodeShell) {
-  return effect<NodeCheckResult, { node: ReachableNode; mayServe: boolean }>(({ node, mayServe }, signal) =>
-    shell.checkHealth(node, { mayServe }, signal),
-  );
-}
-
-/** Discards the connections, pinned host key and stored intent of a lost container. */
-export function defineCleanUpActor(shell: NodeShell, etcd: EtcdCluster, store: ClusterStore) {
-  return effect<void, { taskId: string; node: ReachableNode | null; containerId: string | null }>(async ({ taskId, node }) => {
-    if (node !== null) {
-      shell.forget(node);
-      etcd.forget(node.address);
-    }
-    await store.deleteIntent(taskId);
-  });
+    checkHealth: effect<NodeCheckResult, { node: ReachableNode; mayServe: boolean }>(({ node, mayServe }, signal) =>
+      shell.checkHealth(node, { mayServe }, signal),
+    ),
+  };
 }
 
 /**
@@ -135,43 +134,42 @@ export async function orUnreachable<T>(command: Promise<void>, succeeded: T): Pr
   }
 }
 
+/** Deadline for the status of a snapshot's source. */
+const sourceStatusMs = 5_000;
+
 function snapshotSource(node: ReachableNode | null): ReachableNode {
   if (node === null) throw new RegentError('REGENT_ETCD_UNREACHABLE', 'no container is running');
   return node;
 }
 
-export function defineListSnapshotsActor(shell: NodeShell, now: () => number) {
-  return effect<{ kept: readonly Snapshot[]; ageMs: number | null }, { node: ReachableNode | null }>(async ({ node }, signal) => {
-    const kept = await shell.listSnapshots(snapshotSource(node), signal);
-    return { kept, ageMs: currentSnapshotAgeMs(kept, now()) };
-  });
-}
+export function defineSnapshotActors(shell: NodeShell, etcd: EtcdCluster, now: () => number) {
+  return {
+    listSnapshots: effect<{ kept: readonly Snapshot[]; ageMs: number | null }, { node: ReachableNode | null }>(async ({ node }, signal) => {
+      const kept = await shell.listSnapshots(snapshotSource(node), signal);
+      return { kept, ageMs: currentSnapshotAgeMs(kept, now()) };
+    }),
 
-/** Deadline for the status of a snapshot's source. */
-const sourceStatusMs = 5_000;
+    /**
+     * Saves an etcd snapshot. The newest snapshot is the one that a new etcd cluster restores, so a member that is behind it must not supersede
+     * it.
+     */
+    saveSnapshot: effect<readonly Snapshot[], { node: ReachableNode | null; isLeader: boolean; isUndo: boolean; isFirst: boolean }>(
+      async ({ node, isLeader, ...options }, signal) => {
+        const source = snapshotSource(node);
+        if (!isLeader) {
+          const [[newest], [status]] = await Promise.all([shell.listSnapshots(source, signal), etcd.statuses([source], sourceStatusMs)]);
+          if (status === undefined)
+            throw new RegentError('REGENT_ETCD_UNREACHABLE', `the etcd member of ${source.taskId} does not respond`);
+          if (newest !== undefined && BigInt(status.revision ?? '0') < BigInt(newest.revision))
+            throw new RegentError('REGENT_ETCD_NOT_YET', `${source.taskId} does not lead, and is behind the newest snapshot`);
+          signal.throwIfAborted();
+        }
+        return shell.saveSnapshot(source, options, signal);
+      },
+    ),
 
-/**
- * Saves an etcd snapshot. The newest snapshot is the one that a new etcd cluster restores, so a member that is behind it must not supersede
- * it.
- */
-export function defineSaveSnapshotActor(shell: NodeShell, etcd: EtcdCluster) {
-  return effect<readonly Snapshot[], { node: ReachableNode | null; isLeader: boolean; isUndo: boolean; isFirst: boolean }>(
-    async ({ node, isLeader, ...options }, signal) => {
-      const source = snapshotSource(node);
-      if (!isLeader) {
-        const [[newest], [status]] = await Promise.all([shell.listSnapshots(source, signal), etcd.statuses([source], sourceStatusMs)]);
-        if (status === undefined) throw new RegentError('REGENT_ETCD_UNREACHABLE', `the etcd member of ${source.taskId} does not respond`);
-        if (newest !== undefined && BigInt(status.revision ?? '0') < BigInt(newest.revision))
-          throw new RegentError('REGENT_ETCD_NOT_YET', `${source.taskId} does not lead, and is behind the newest snapshot`);
-        signal.throwIfAborted();
-      }
-      return shell.saveSnapshot(source, options, signal);
-    },
-  );
-}
-
-export function defineRestoreSnapshotActor(shell: NodeShell) {
-  return effect<void, { node: ReachableNode | null; file: string }>(async ({ node, file }, signal) =>
-    shell.restoreSnapshot(snapshotSource(node), file, signal),
-  );
+    restoreSnapshot: effect<void, { node: ReachableNode | null; file: string }>(async ({ node, file }, signal) =>
+      shell.restoreSnapshot(snapshotSource(node), file, signal),
+    ),
+  };
 }

@@ -427,8 +427,8 @@ export const mutants: readonly Mutant[] = [
     'etcd',
     'late-step',
     'what was under way when Regent was paused goes on',
-    '    if (listed.some(({ peerUrls }) => peerUrls.includes(peerUrl))) return;\n    signal.throwIfAborted();\n',
-    '    if (listed.some(({ peerUrls }) => peerUrls.includes(peerUrl))) return;\n',
+    'peerUrls.includes(peerUrl))) return;\n      signal.throwIfAborted();\n',
+    'peerUrls.includes(peerUrl))) return;\n',
   ),
   machine(
     'cluster/cluster',
@@ -982,7 +982,7 @@ export const mutants: readonly Mutant[] = [
     'etcd',
     'learner-twice',
     'a call whose answer was lost adds a second member',
-    '    if (listed.some(({ peerUrls }) => peerUrls.includes(peerUrl))) return;\n',
+    'peerUrls.includes(peerUrl))) return;\n',
     '',
   ),
   actors(
@@ -1016,7 +1016,7 @@ export const mutants: readonly Mutant[] = [
     'Promise.resolve({ hostKeyFingerprint: String([shell, node, options, signal].length) })',
   ),
   actors(
-    'store',
+    'mesos',
     'address-unsaved',
     'the address of a container is not written down',
     'store.saveIntent(intent)',

@@ -1,7 +1,7 @@
 /** The calls that the actors make to etcd. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { defineAddLearnerActor, defineTransferLeadershipActor, defineReadStatusesActor } from '../../../src/actors/etcd.actors.ts';
+import { defineMembershipActors, defineTransferLeadershipActor, defineReadStatusesActor } from '../../../src/actors/etcd.actors.ts';
 import { defineRecoveryActors } from '../../../src/actors/etcd-recovery.actors.ts';
 import type { Leader, MemberStatus } from '../../../src/domain/etcd/leadership.ts';
 import type { EtcdCluster } from '../../../src/ports/etcd-cluster.ts';
@@ -13,13 +13,13 @@ const member = (url: string) => ({ id: '1', name: '', peerUrls: [url], isLearner
 
 test('a learner is added if no member has its address', async () => {
   const { port, calls } = recordingPort<EtcdCluster>({ members: () => Promise.resolve([member('https://10.0.0.1:2380')]) });
-  await ask(defineAddLearnerActor(port), { endpoints, peerUrl });
+  await ask(defineMembershipActors(port).addLearner, { endpoints, peerUrl });
   assert.deepEqual(calls.at(-1), ['addLearner', endpoints, peerUrl]);
 });
 
 test('a learner is not added again after a lost response', async () => {
   const { port, calls } = recordingPort<EtcdCluster>({ members: () => Promise.resolve([member(peerUrl)]) });
-  await ask(defineAddLearnerActor(port), { endpoints, peerUrl });
+  await ask(defineMembershipActors(port).addLearner, { endpoints, peerUrl });
   assert.ok(!calls.some(([name]) => name === 'addLearner'));
 });
 
@@ -28,7 +28,7 @@ test('an actor that is stopped while it reads makes no change afterwards', async
     members: () => Promise.resolve([voter('a', 1), voter('b', 2)]),
     statuses: () => Promise.resolve([status('b', 'm-a')]),
   });
-  follow(defineAddLearnerActor(port), { endpoints, peerUrl }).stop();
+  follow(defineMembershipActors(port).addLearner, { endpoints, peerUrl }).stop();
   follow(defineTransferLeadershipActor(port), { leader, avoid: [] }).stop();
   await new Promise((resolve) => setImmediate(resolve));
   assert.deepEqual(calls.map(([name]) => name).toSorted(), ['members', 'members', 'statuses']);
@@ -36,7 +36,7 @@ test('an actor that is stopped while it reads makes no change afterwards', async
 
 test('a learner is not added while the members are unknown', async () => {
   const { port, calls } = recordingPort<EtcdCluster>({ members: () => Promise.reject(new Error('no leader')) });
-  await assert.rejects(ask(defineAddLearnerActor(port), { endpoints, peerUrl }), /no leader/);
+  await assert.rejects(ask(defineMembershipActors(port).addLearner, { endpoints, peerUrl }), /no leader/);
   assert.equal(calls.length, 1);
 });
 

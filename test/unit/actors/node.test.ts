@@ -1,13 +1,7 @@
 /** The calls that the actors make to the containers, and their order. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import {
-  defineCleanUpActor,
-  defineProbeStorageActor,
-  defineProvisionActor,
-  definePublishNamesActor,
-  defineStartEtcdActor,
-} from '../../../src/actors/node.actors.ts';
+import { defineContainerActors, defineProbeStorageActor, definePublishNamesActor } from '../../../src/actors/node.actors.ts';
 import { EtcdOrigin } from '../../../src/actors/etcd-origin.ts';
 import { etcdLimits } from '../../../src/domain/etcd/etcd-limits.ts';
 import { RegentError } from '../../../src/domain/errors.ts';
@@ -60,9 +54,14 @@ test('hostnames that cannot be stored reach no container', async () => {
   assert.deepEqual(shell.calls, []);
 });
 
+function containerActors(shell: NodeShell, etcd = recordingPort<EtcdCluster>().port, store = recordingPort<ClusterStore>().port) {
+  const task = { clusterName: 'token', memMillis: 512_000, cpusMillis: 500 };
+  return defineContainerActors({ shell, etcd, store }, task, { heartbeatMs: 50, electionMs: 500 }, new EtcdOrigin());
+}
+
 test('cleaning up a lost container discards its connections and its intent', async () => {
   const [store, shell, etcd] = [recordingPort<ClusterStore>(), recordingPort<NodeShell>(), recordingPort<EtcdCluster>()];
-  const actor = defineCleanUpActor(shell.port, etcd.port, store.port);
+  const actor = containerActors(shell.port, etcd.port, store.port).cleanUp;
   await ask(actor, { taskId: 'a', node: nodes[0], containerId: null });
   assert.deepEqual([shell.calls, etcd.calls, store.calls], [[['forget', nodes[0]]], [['forget', '10.0.0.1']], [['deleteIntent', 'a']]]);
   await ask(actor, { taskId: 'b', node: null, containerId: null });
@@ -79,19 +78,11 @@ test('an unreachable container says nothing about the storage, but a failed prob
 
 test('etcd starts with the task id as its name, and with the given membership', async () => {
   const { port, calls } = recordingPort<NodeShell>({ startEtcd: () => Promise.resolve(null) });
-  await ask(
-    defineStartEtcdActor(
-      port,
-      { clusterName: 'token', memMillis: 512_000, cpusMillis: 500 },
-      { heartbeatMs: 50, electionMs: 500 },
-      new EtcdOrigin(),
-    ),
-    {
-      node: nodes[0],
-      initialCluster: 'a=https://10.0.0.1:2380',
-      initialClusterState: 'new',
-    },
-  );
+  await ask(containerActors(port).startEtcd, {
+    node: nodes[0],
+    initialCluster: 'a=https://10.0.0.1:2380',
+    initialClusterState: 'new',
+  });
   assert.deepEqual(calls, [
     [
       'startEtcd',
@@ -113,6 +104,6 @@ test('etcd starts with the task id as its name, and with the given membership', 
 test('provisioning passes the expected host key to the shell, and returns the pinned one', async () => {
   const { port, calls } = recordingPort<NodeShell>({ provision: () => Promise.resolve({ hostKeyFingerprint: 'SHA256:1' }) });
   const asked = { expectedFingerprint: 'SHA256:1', keepsJupyter: false };
-  assert.deepEqual(await ask(defineProvisionActor(port), { node: nodes[0], ...asked }), { hostKeyFingerprint: 'SHA256:1' });
+  assert.deepEqual(await ask(containerActors(port).provision, { node: nodes[0], ...asked }), { hostKeyFingerprint: 'SHA256:1' });
   assert.deepEqual(calls, [['provision', nodes[0], asked]]);
 });

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { createActor, toPromise } from 'xstate';
 import { Run } from '#model-tests';
-import { defineSaveSnapshotActor } from '../../../src/actors/node.actors.ts';
+import { defineSnapshotActors } from '../../../src/actors/node.actors.ts';
 import type { ReachableNode } from '../../../src/domain/mesos/observations.ts';
 import { snapshotsMachine } from '../../../src/machines/etcd/snapshots.machine.ts';
 import type { EtcdCluster } from '../../../src/ports/etcd-cluster.ts';
@@ -16,7 +16,7 @@ test('a snapshot that starts while no container runs fails without opening a con
   const { started } = run.make({ kind: 'event', event: { type: 'etcd.snapshot' } });
 
   const shell = { saveSnapshot: () => assert.fail('it connected') } as unknown as NodeShell;
-  const actor = createActor(defineSaveSnapshotActor(shell, {} as EtcdCluster), { input: started[0]?.input as never });
+  const actor = createActor(defineSnapshotActors(shell, {} as EtcdCluster, () => 0).saveSnapshot, { input: started[0]?.input as never });
   await assert.rejects(toPromise(actor.start()), { code: 'REGENT_ETCD_UNREACHABLE' });
 });
 
