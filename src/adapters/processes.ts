@@ -30,3 +30,9 @@ export function findNearest(pid: number, matches: (pid: number) => boolean): num
 export function findDescendant(pid: number, program: string): number | null {
   return findNearest(pid, (one) => tryRead(`/proc/${one}/comm`)?.trim() === program);
 }
+
+/** Field 22 of /proc/PID/stat, which tells a process from a later one with the same pid. `null` if there is no such process. */
+export function startTicksOf(pid: number): string | null {
+  const stat = tryRead(`/proc/${pid}/stat`);
+  return stat?.slice(stat.lastIndexOf(')') + 2).split(' ')[19] ?? null;
+}

@@ -1,7 +1,7 @@
 /** The daemon's copy of the users' secrets. They are stored together as one of the cluster's secrets, so every backup has them. */
 import { requireKnownFormat } from '../domain/formats.ts';
 import type { UserSecret } from '../domain/secrets/user-secrets.ts';
-import type { ClusterStore } from '../ports/cluster-store.ts';
+import { findSecret, type ClusterStore } from '../ports/cluster-store.ts';
 import type { Tokens } from './tokens.ts';
 
 type Secrets = readonly UserSecret[];
@@ -14,20 +14,17 @@ export interface UserSecrets {
 }
 
 const storedName = 'user-secrets';
-const absent = new Error('no secret has been set');
 
 export function createUserSecrets(store: Pick<ClusterStore, 'secret' | 'replaceSecret'>, tokens: Pick<Tokens, 'exclusively'>): UserSecrets {
   let current: Secrets = [];
 
   async function read(): Promise<void> {
-    try {
-      // An empty record is not created, because a restore would keep it instead of the backup's.
-      const stored = JSON.parse(await store.secret(storedName, () => Promise.reject(absent))) as { format: unknown; secrets: Secrets };
-      requireKnownFormat('userSecrets', stored.format, "the users' secrets");
-      current = stored.secrets;
-    } catch (error) {
-      if (error !== absent) throw error;
-    }
+    // An empty record is not created, because a restore would keep it instead of the backup's.
+    const json = await findSecret(store, storedName);
+    if (json === null) return;
+    const stored = JSON.parse(json) as { format: unknown; secrets: Secrets };
+    requireKnownFormat('userSecrets', stored.format, "the users' secrets");
+    current = stored.secrets;
   }
 
   return {

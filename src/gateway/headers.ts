@@ -1,5 +1,5 @@
 /** Decides which request and response headers are forwarded and which are added (RFC 9110, 7.6). Latin-1 preserves their bytes. */
-import type { IncomingMessage } from 'node:http';
+import { STATUS_CODES, type IncomingMessage } from 'node:http';
 import type { Duplex } from 'node:stream';
 
 /** The size limit of request line and headers, in bytes. It equals Jupyter's own limit (Tornado, `max_header_size`). */
@@ -84,22 +84,16 @@ export function headOf(firstLine: string, headers: readonly string[]): Buffer {
   return Buffer.from(`${head}\r\n`, 'latin1');
 }
 
-const reasons: Readonly<Record<number, string>> = {
-  400: 'Bad Request',
-  408: 'Request Timeout',
-  431: 'Request Header Fields Too Large',
-  503: 'Service Unavailable',
-};
 export const tooLarge = `The request line and headers are larger than ${maxHeadBytes / 1024} kB: delete cookies for this site.\n`;
 export const noHost = 'An HTTP/1.1 request must have a Host header.\n';
 /** Delay before destroying the socket. A client that is still sending would lose the response if it were destroyed immediately. */
 const lingerMs = 1_000;
 
 /** Writes a plain-text response directly to a socket that has no `ServerResponse`, and closes the connection. */
-export function respondOnSocket(socket: Duplex, status: number, message: string, extraHeaders = ''): void {
+export function respondOnSocket(socket: Duplex, status: number, message: string): void {
   const length = Buffer.byteLength(message);
-  const head = `HTTP/1.1 ${status} ${reasons[status] ?? ''}\r\nContent-Type: text/plain; charset=utf-8\r\nContent-Length: ${length}\r\n`;
-  socket.end(`${head}${extraHeaders}Connection: close\r\n\r\n${message}`);
+  const head = `HTTP/1.1 ${status} ${STATUS_CODES[status]}\r\nContent-Type: text/plain; charset=utf-8\r\nContent-Length: ${length}\r\n`;
+  socket.end(`${head}Connection: close\r\n\r\n${message}`);
   const timer = setTimeout(() => socket.destroy(), lingerMs);
   socket.once('close', () => clearTimeout(timer));
 }

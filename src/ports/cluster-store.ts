@@ -95,3 +95,9 @@ export interface ClusterStore {
   erase(): Promise<void>;
   close(): Promise<void>;
 }
+
+/** Reads a secret without creating it. Resolves to `null` if there is none, and otherwise fails as `secret` does. */
+export function findSecret(store: Pick<ClusterStore, 'secret'>, name: string): Promise<string | null> {
+  const absent = new Error(`there is no secret ${name}`);
+  return store.secret(name, () => Promise.reject(absent)).catch((error: unknown) => (error === absent ? null : Promise.reject(error)));
+}

@@ -282,7 +282,7 @@ export class SimContainers {
     const container = this.#living.get(taskId);
     if (container === undefined || container.frozen || !this.#etcd.runs(taskId)) return;
     this.#report(container, { kind: 'died', service: 'etcd', isRequested: false });
-    if (this.#etcd.seesQuorum(taskId)) return this.#onEtcdDeath(taskId, 'TASK_FAILED, exited with status 70');
+    if (this.#etcd.seesQuorum(taskId)) return this.onEtcdDeath(taskId, 'TASK_FAILED, exited with status 70');
     container.etcdRestarts += 1;
     this.#etcd.restart(taskId, container.etcdRestarts > maxEtcdRestarts);
   }
@@ -403,7 +403,7 @@ export class SimContainers {
           } catch (error) {
             this.#report(container, { kind: 'died', service: 'etcd', isRequested: false });
             // The supervisor accepted the command, so the call succeeds. The daemon sees etcd's exit later, when the container dies.
-            this.#clock.setTimeout(() => this.#onEtcdDeath(container.taskId, String(error)), 20);
+            this.#clock.setTimeout(() => this.onEtcdDeath(container.taskId, String(error)), 20);
           }
           return isInitial ? { snapshot, skipped: [] } : null;
         }),
@@ -564,10 +564,6 @@ export class SimContainers {
 
   /** Set by `SimInfrastructure`, which kills the container when its etcd exits unexpectedly. */
   onEtcdDeath: (taskId: string, why: string) => void = () => undefined;
-
-  #onEtcdDeath(taskId: string, why: string): void {
-    this.onEtcdDeath(taskId, why);
-  }
 
   /** As in force-new-cluster.sh, a concurrent or late call changes nothing while an earlier recovery has its quorum. */
   #rebuild(container: SimContainer, daemon: Place, leaves: string | null): Promise<string> | string {

@@ -1,8 +1,7 @@
-/** Regent's evaluation of egress policies (src/protocols/calico/egress.ts), on resources that Calico's own programs wrote. */
+/** Regent's evaluation of egress policies (src/protocols/calico/verdict.ts), on resources that Calico's own programs wrote. */
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { allowedBy } from '../../src/protocols/calico/egress.ts';
-import type { Policies } from '../../src/protocols/calico/verdict.ts';
+import { allowedBy, type Policies } from '../../src/protocols/calico/verdict.ts';
 import type { PolicySpec, Resource } from '../../src/protocols/calico/resources.ts';
 import { readRecordings } from './calico/recordings.ts';
 

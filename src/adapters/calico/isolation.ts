@@ -2,9 +2,9 @@
  * Isolates a cluster's containers with a Calico policy, outside local clusters. Notebooks run untrusted code, and Mesos and etcd may accept
  * any request that reaches them. Reports the control plane services that remain reachable.
  */
+import { allowedBy } from '../../protocols/calico/verdict.ts';
 import type { EtcdJsonClient } from '../clients/etcd-json.ts';
 import { createEvent, type RegentEvent, type ReportEvent } from '../../domain/events/catalog.ts';
-import { allowedBy } from '../../protocols/calico/egress.ts';
 import type { PolicySpec, Rule } from '../../protocols/calico/resources.ts';
 import { startChecks, type Checks } from './checks.ts';
 import { hasAddress, labelEndpoints, whyUnverifiable, type AttachedContainer, type Endpoint } from './container-endpoints.ts';

@@ -1,10 +1,11 @@
 /** Evaluates the stored policies for a container that does not exist yet. */
+import { allowedBy } from '../../protocols/calico/verdict.ts';
 import type { EtcdJsonClient } from '../clients/etcd-json.ts';
-import { allowedBy, type Target } from '../../protocols/calico/egress.ts';
+import type { CalicoService } from './datastore.ts';
 import { readPolicies } from './policies.ts';
 
 /** The targets to which a new container of the cluster could connect. Rejects if the policies are unreadable. */
-export async function reachableTargets<T extends Target>(
+export async function reachableTargets<T extends CalicoService>(
   etcd: EtcdJsonClient,
   { cluster, network }: { readonly cluster: string; readonly network: string },
   targets: readonly T[],

@@ -5,8 +5,8 @@
 import { readlinkSync } from 'node:fs';
 import { RegentError } from '../../domain/errors.ts';
 import type { ContainerEngine } from '../../ports/container-engine.ts';
-import { tryRead } from '../../util/files.ts';
-import { findDescendant, findNearest } from '../processes.ts';
+import { attempt } from '../../util/attempt.ts';
+import { findDescendant, findNearest, startTicksOf } from '../processes.ts';
 import { queryAgent, type AgentAccess, type AgentQuery } from './agent.ts';
 import { runInside } from './enter.ts';
 
@@ -43,7 +43,7 @@ export function createMesosContainers(agents: readonly string[], access: AgentAc
 
   async function all(): Promise<readonly Container[]> {
     const containers = (await Promise.all(agents.map((agent) => queryAgent(agent, access, containersQuery, requestTimeoutMs)))).flat();
-    executors = new Map(containers.map(({ id, pid }) => [id, { pid, startTime: startTimeOf(pid) }]));
+    executors = new Map(containers.map(({ id, pid }) => [id, { pid, startTime: startTicksOf(pid) }]));
     return containers;
   }
 
@@ -53,7 +53,7 @@ export function createMesosContainers(agents: readonly string[], access: AgentAc
    */
   async function pidOf(id: string): Promise<number> {
     const known = executors.get(id);
-    if (known !== undefined && known.startTime !== null && known.startTime === startTimeOf(known.pid)) return known.pid;
+    if (known !== undefined && known.startTime !== null && known.startTime === startTicksOf(known.pid)) return known.pid;
     const found = (await all()).find((container) => container.id === id);
     if (found === undefined) throw new RegentError('REGENT_MESOS_CONTAINER', `no agent runs the container ${id}`);
     return found.pid;
@@ -92,17 +92,5 @@ function taskProcess(containerPid: number): number | null {
   return findNearest(containerPid, (pid) => pid !== containerPid && ![null, outside].includes(mountNamespace(pid)));
 }
 
-/** Field 22 of /proc/PID/stat (proc(5)), which tells a process from a later one with the same pid. `null` if it has exited. */
-function startTimeOf(pid: number): string | null {
-  const stat = tryRead(`/proc/${pid}/stat`);
-  return stat?.slice(stat.lastIndexOf(')') + 2).split(' ')[19] ?? null;
-}
-
-function mountNamespace(pid: number): string | null {
-  try {
-    return readlinkSync(`/proc/${pid}/ns/mnt`);
-  } catch {
-    // The process has exited.
-    return null;
-  }
-}
+/** `null` if the process has exited. */
+const mountNamespace = (pid: number): string | null => attempt(() => readlinkSync(`/proc/${pid}/ns/mnt`));

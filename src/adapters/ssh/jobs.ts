@@ -4,7 +4,7 @@ import { requireKnownFormat } from '../../domain/formats.ts';
 import type { Rename, RunReport } from '../../domain/jobs/decide.ts';
 import { idRule, jobLimits, pathRule, timeRule, type Job } from '../../domain/jobs/job.ts';
 import { Ledger, damagedLedger, excessOf, parseJob, type LedgerMark } from '../../domain/jobs/ledger.ts';
-import type { ClusterStore } from '../../ports/cluster-store.ts';
+import { findSecret, type ClusterStore } from '../../ports/cluster-store.ts';
 import type { JobStore } from '../../ports/job-store.ts';
 import type { Node } from '../../ports/node-shell.ts';
 import { isRecord, tryJson } from '../../util/json.ts';
@@ -68,13 +68,7 @@ export function createJobStore(ask: AskJobs, secrets: Pick<ClusterStore, 'secret
     },
     saveMark: (mark) => secrets.replaceSecret(markSecret, JSON.stringify(mark)),
 
-    async readMark() {
-      const absent = new Error('no mark');
-      const text = await secrets
-        .secret(markSecret, () => Promise.reject(absent))
-        .catch((error) => error === absent || Promise.reject(error));
-      return text === true ? null : (JSON.parse(text) as LedgerMark);
-    },
+    readMark: async () => JSON.parse((await findSecret(secrets, markSecret)) ?? 'null') as LedgerMark | null,
 
     async readRenames(node, signal) {
       return renamesIn(await ask(node, { op: 'renames' }, signal)).flatMap((each): Rename | [] => {

@@ -28,8 +28,6 @@ export interface NodeShellOptions extends TrustOptions, CredentialOptions, Jupyt
 interface FileCommands {
   /** Installs the current configuration files. Needs no `provision` by this daemon. */
   reinstall(node: Node, hostKeyFingerprint: string, signal: AbortSignal): Promise<void>;
-  /** Installs the current configuration files, and resolves to whether the container's image passes secrets to notebooks. */
-  installSecrets(node: Node, hostKeyFingerprint: string, signal: AbortSignal): Promise<boolean>;
   /** Resolves to the free MiB of the container's own disk, followed by those of the notebooks' storage; `NaN` if unknown. */
   measureDisks(node: Node, signal: AbortSignal): Promise<readonly number[]>;
   /** Writes the daemon's report to a container, even one that this daemon has not provisioned. */
@@ -76,13 +74,6 @@ export function createNodeShell(options: NodeShellOptions): NodeShell & TokenCom
     async reinstall(node, fingerprint, signal) {
       await pool.pin(node, fingerprint, signal);
       await credentials.reinstall(node, signal);
-    },
-
-    async installSecrets(node, fingerprint, signal) {
-      await pool.pin(node, fingerprint, signal);
-      await credentials.reinstall(node, signal);
-      const connection = await pool.connection(node, signal);
-      return (await connection.run('test -e /usr/lib/regent/python/regent_jupyter/container/secrets.py', { signal })).exitCode === 0;
     },
 
     async writeHosts(node, table, signal) {

@@ -2,7 +2,7 @@
 import { addAbortListener } from 'node:events';
 import { readFileSync, readlinkSync } from 'node:fs';
 import type { EtcdJsonClient } from '../clients/etcd-json.ts';
-import { tryRead } from '../../util/files.ts';
+import { startTicksOf } from '../processes.ts';
 import { parseHolder, readValue, type Holder } from './values.ts';
 
 /** The interval at which a standby checks whether an active daemon on the same host is still alive. */
@@ -44,10 +44,4 @@ export function thisProcess(): { pid: number; bootId: string; startTicks: string
   // The PID namespace is included, because a pid is meaningful only within it.
   const bootId = `${readFileSync('/proc/sys/kernel/random/boot_id', 'utf8').trim()} ${readlinkSync('/proc/self/ns/pid')}`;
   return { pid: process.pid, bootId, startTicks: startTicksOf(process.pid) ?? '' };
-}
-
-/** The process's start time (proc(5), /proc/pid/stat field 22); `null` if there is no such process. */
-function startTicksOf(pid: number): string | null {
-  const stat = tryRead(`/proc/${pid}/stat`);
-  return stat?.slice(stat.lastIndexOf(')') + 2).split(' ')[19] ?? null;
 }

@@ -17,12 +17,9 @@ export const secrets: Feature = ({ api, storedNodes, userSecrets, shell, emit, o
   /** Gives a container the current secrets, and resolves to warnings. */
   async function installIn(node: StoredNode): Promise<readonly string[]> {
     try {
-      const isUsed = await withTimeout(
-        shell.installSecrets(node, node.fingerprint, AbortSignal.timeout(installTimeoutMs)),
-        installTimeoutMs,
-      );
-      if (isUsed === null) throw new Error('timed out');
-      return isUsed ? [] : [`${node.taskId} ignores secrets until it runs the node image of this release`];
+      const installed = shell.reinstall(node, node.fingerprint, AbortSignal.timeout(installTimeoutMs));
+      if ((await withTimeout(installed, installTimeoutMs)) === null) throw new Error('timed out');
+      return [];
     } catch (error) {
       return [`${node.taskId} gets the change at its next health check: ${errorMessageOf(error)}`];
     }

@@ -2,7 +2,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { withFailovers, type Failover } from '../../domain/monitoring/failovers.ts';
 import { Queues } from '../../domain/queues.ts';
-import type { ClusterStore } from '../../ports/cluster-store.ts';
+import { findSecret, type ClusterStore } from '../../ports/cluster-store.ts';
 import type { Tokens } from '../tokens.ts';
 
 export const failoversSecret = 'failover-history';
@@ -57,12 +57,6 @@ export class FailoverStore {
    * would drop entries.
    */
   async #read(): Promise<readonly Failover[]> {
-    const absent = new Error('no history');
-    try {
-      return JSON.parse(await this.#options.store.secret(failoversSecret, () => Promise.reject(absent))) as readonly Failover[];
-    } catch (error) {
-      if (error === absent) return [];
-      throw error;
-    }
+    return JSON.parse((await findSecret(this.#options.store, failoversSecret)) ?? '[]') as readonly Failover[];
   }
 }

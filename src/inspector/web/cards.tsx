@@ -1,7 +1,7 @@
 /** The cards of the Cluster view: one for each container, and one for each that was lost a moment ago. */
 import type { Moment } from '#inspector/web/model/moment.ts';
 import { sayAgo, sayCount, sayDuration, saySince } from '#inspector/web/model/say.ts';
-import { waitingOf } from '#inspector/web/model/waiting.ts';
+import { nextTimerOf } from '#inspector/web/model/waiting.ts';
 import { Book, Crown, Hourglass, Mark } from '#inspector/web/parts/icons.tsx';
 import { session } from '#inspector/web/session.ts';
 import type { ClusterFacts, ContainerFacts } from '../facts.ts';
@@ -132,7 +132,7 @@ function Wait({ container, moment, subject }: Pick<CardProps, 'container' | 'mom
   const { store, position, atMs } = moment;
   if (container.words?.waitsFor === undefined) return null;
   const actor = store.stateAt(container.sessionId ?? '', position);
-  const timer = actor === undefined ? null : waitingOf(undefined, actor).timer;
+  const timer = actor === undefined ? null : nextTimerOf(actor);
   return (
     <p className="waits">
       <Hourglass />

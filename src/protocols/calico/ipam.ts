@@ -26,18 +26,13 @@ export interface Block {
 
 /** Parses JSON, with integers beyond the safe range as `bigint`. `stringifyExact` is the inverse. */
 export function parseExact(text: string): unknown {
-  return JSON.parse(text, function (_key, value: unknown, context?: { source?: string }) {
-    return typeof value === 'number' && !Number.isSafeInteger(value) && /^-?\d+$/.test(context?.source ?? '')
-      ? BigInt(context?.source ?? '0')
-      : value;
-  } as (key: string, value: unknown) => unknown);
+  return JSON.parse(text, (_key, value: unknown, { source = '' }) =>
+    typeof value === 'number' && !Number.isSafeInteger(value) && /^-?\d+$/.test(source) ? BigInt(source) : value,
+  );
 }
 
-/** ECMAScript 2026's JSON.rawJSON, which TypeScript's library does not declare yet. */
-const exactJson = JSON as unknown as { rawJSON(text: string): unknown };
-
 export function stringifyExact(value: unknown): string {
-  return JSON.stringify(value, (_key, item: unknown) => (typeof item === 'bigint' ? exactJson.rawJSON(item.toString()) : item));
+  return JSON.stringify(value, (_key, item: unknown) => (typeof item === 'bigint' ? JSON.rawJSON(item.toString()) : item));
 }
 
 export function parseBlock(text: string): Block {

@@ -96,6 +96,12 @@ export function verdictOf(all: Policies, network: string, direction: Direction, 
   return { isAllowed: action === 'Allow', isExplicit: action !== undefined, by: `the profile ${network}`, ...passed };
 }
 
+/** Names the policy or profile that lets an endpoint of `network` with these labels reach the target; `null` if it is denied. */
+export function allowedBy(target: Party, policies: Policies, network: string, labels: Labels): string | null {
+  const { isAllowed, by } = verdictOf(policies, network, 'egress', { labels }, target);
+  return isAllowed ? by : null;
+}
+
 function inOrder<T extends Resource<{ readonly order?: number }>>(resources: readonly T[]): readonly T[] {
   return resources.toSorted((one, other) => {
     const [a, b] = [one.spec.order ?? Infinity, other.spec.order ?? Infinity];

@@ -55,9 +55,9 @@ export function decode(type: MessageType, bytes: Uint8Array, encoding: Encoding,
 export function fromJson(text: string): unknown {
   // Most messages have no such integer, and parsing with a reviver takes several times as long.
   if (!/\d{16}/.test(text)) return JSON.parse(text);
-  return parseWithSource(text, (key, value, { source }) => {
+  return JSON.parse(text, (key, value: unknown, { source }) => {
     if (typeof value !== 'number' || Number.isSafeInteger(value) || source === undefined || !/^-?\d+$/.test(source)) return value;
-    return isInteger64Field(key) ? source : rawJson(source);
+    return isInteger64Field(key) ? source : JSON.rawJSON(source);
   });
 }
 
@@ -68,10 +68,3 @@ export function toJson(value: unknown): string {
     isInteger64Field(key) ? `"${key}":${digits}` : pair,
   );
 }
-
-// TypeScript's library declares neither the reviver's `context` nor `JSON.rawJSON` yet.
-const parseWithSource = JSON.parse as (
-  text: string,
-  reviver: (key: string, value: unknown, context: { source?: string }) => unknown,
-) => unknown;
-const { rawJSON: rawJson } = JSON as unknown as { rawJSON(this: void, text: string): unknown };

@@ -1,6 +1,7 @@
 /** Runs the simulator in step with real time, and streams its events to an inspector feed. */
 import { randomUUID } from 'node:crypto';
 import type { Clock } from '#inspector/clock.ts';
+import { realClock } from '#inspector/real-clock.ts';
 import { createDaemonsFacts } from '../../inspector/daemons-facts.ts';
 import type { ClusterFacts } from '../../inspector/facts.ts';
 import { watchFailovers } from '../../inspector/failovers/watch.ts';
@@ -49,13 +50,7 @@ export class LiveWorld {
 
   constructor({ name, seed, size, speed }: LiveWorldOptions) {
     this.speed = speed;
-    this.clock = {
-      now: () => this.#startedMs + Math.round(this.#virtualMs()),
-      after: (delayMs, run) => {
-        const timer = setTimeout(run, delayMs);
-        return () => clearTimeout(timer);
-      },
-    };
+    this.clock = { ...realClock, now: () => this.#startedMs + Math.round(this.#virtualMs()) };
     this.feed = createFeed({
       clock: this.clock,
       run: randomUUID(),

@@ -1,6 +1,7 @@
 /** Lists, watches and configures the agent's network interfaces. */
 import { spawn, type ChildProcess } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
+import { attempt } from '../../../util/attempt.ts';
 import { tryRead } from '../../../util/files.ts';
 import { command } from './command.ts';
 import type { Log } from './log.ts';
@@ -73,12 +74,7 @@ export function watchLinks(log: Log, onChange: () => void): { stop(): void } {
 
 /** Writes a sysctl under /proc/sys/net. Returns whether that succeeded. */
 export function writeSysctl(path: string, value: string): boolean {
-  try {
-    writeFileSync(`/proc/sys/net/${path}`, value);
-    return true;
-  } catch {
-    return false;
-  }
+  return attempt(() => writeFileSync(`/proc/sys/net/${path}`, value)) !== null;
 }
 
 export function readSysctl(path: string): string | undefined {

@@ -20,14 +20,7 @@ export interface Program {
 function queryHandlers({ master, version, flags }: Program): Readonly<Record<string, () => Message>> {
   const { records, info, startTime, electedTime } = master;
   return {
-    GET_VERSION: () => ({
-      version_info: {
-        version: version['version'],
-        build_date: version['build_date'],
-        build_time: version['build_time'],
-        build_user: version['build_user'],
-      },
-    }),
+    GET_VERSION: () => ({ version_info: version }),
     GET_HEALTH: () => ({ healthy: true }),
     GET_MASTER: () => ({ master_info: info, start_time: startTime, elected_time: electedTime }),
     GET_AGENTS: () => getAgents(records),

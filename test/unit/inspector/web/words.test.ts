@@ -14,7 +14,7 @@ import { sayAge, sayDuration, sayTime } from '#inspector/web/model/say.ts';
 import { mostLines, others, Sequence } from '#inspector/web/model/sequence.ts';
 import { Store } from '#inspector/web/model/store.ts';
 import { activePaths, leafPaths, sameValue } from '#inspector/web/model/values.ts';
-import { possibleNext, sayEventType, waitingOf } from '#inspector/web/model/waiting.ts';
+import { nextTimerOf, possibleNext, sayEventType } from '#inspector/web/model/waiting.ts';
 import { law } from '../../../support/laws.ts';
 import { manualClock, watch } from '../parts.ts';
 
@@ -162,7 +162,7 @@ test('possible transitions are listed innermost first, delayed ones with their t
       [null, false],
     ],
   );
-  assert.deepEqual(waitingOf(machine, actor), { doing: ['fetch'], events: ['go'], timer: actor.timers['t'] });
+  assert.deepEqual(nextTimerOf(actor), actor.timers['t']);
 });
 
 test("XState's built-in event types get readable labels", () => {

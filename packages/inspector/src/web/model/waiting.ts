@@ -3,7 +3,7 @@ import type { StateWords } from '../../state-words.ts';
 import type { ActorState, InvokeDefinition, MachineDefinition, StateDefinition, Timer, TransitionDefinition } from '../../feed-format.ts';
 import { durationOf, sayActor } from '../../chart/graph.ts';
 import { enabledIn } from './enabled.ts';
-import { activePaths, leafPaths } from './values.ts';
+import { activePaths } from './values.ts';
 
 export interface Possible {
   readonly state: StateDefinition;
@@ -90,32 +90,9 @@ export function possibleNext(
   });
 }
 
-export interface Waiting {
-  /** The `src` names of the actors that the active leaf states invoke. */
-  readonly doing: readonly string[];
-  /** The events for which an active leaf state has a transition with a target. */
-  readonly events: readonly string[];
-  /** The timer that expires next. */
-  readonly timer: Timer | null;
-}
-
-export function waitingOf(definition: MachineDefinition | undefined, actor: ActorState): Waiting {
-  const timers = Object.values(actor.timers);
-  const timer = timers.length === 0 ? null : timers.reduce((next, other) => (other.dueMs < next.dueMs ? other : next));
-  if (definition === undefined) return { doing: [], events: [], timer };
-  const paths = statesByPath(definition);
-  const leaves = leafPaths(actor.snapshot.value).flatMap((path) => paths.get(path) ?? []);
-  return {
-    doing: leaves.flatMap(({ invokes }) => invokes.map(({ src }) => src)),
-    events: [
-      ...new Set(
-        leaves.flatMap(({ transitions }) =>
-          transitions.filter(({ kind, targets }) => kind === 'event' && targets.length > 0).map(({ event }) => event),
-        ),
-      ),
-    ],
-    timer,
-  };
+/** The actor's timer that expires next. */
+export function nextTimerOf({ timers }: ActorState): Timer | null {
+  return Object.values(timers).toSorted((one, other) => one.dueMs - other.dueMs)[0] ?? null;
 }
 
 /** Describes a transition's trigger, such as `after 60 s`. */
