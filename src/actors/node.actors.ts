@@ -150,8 +150,8 @@ export function defineSnapshotActors(shell: NodeShell, etcd: EtcdCluster, now: (
     }),
 
     /**
-     * Saves an etcd snapshot. The newest snapshot is the one that a new etcd cluster restores, so a member that is behind it must not supersede
-     * it.
+     * Saves an etcd snapshot. The newest snapshot is the one that a new etcd cluster restores, so a member that is behind it must not
+     * supersede it.
      */
     saveSnapshot: effect<readonly Snapshot[], { node: ReachableNode | null; isLeader: boolean; isUndo: boolean; isFirst: boolean }>(
       async ({ node, isLeader, ...options }, signal) => {
