@@ -37,6 +37,8 @@ const capacity = {
   mon_osd_full_ratio: fullRatio,
   mon_osd_backfillfull_ratio: fullRatio,
   mon_osd_nearfull_ratio: 0.7,
+  // Otherwise no restarted replica catches up while a store is full, so the stores could not grow in turn. It only gets what they hold.
+  osd_debug_skip_full_check_in_recovery: true,
   // A store aborts if its host's disk has no room for a block.
   bluestore_block_preallocate_file: true,
   // By default, a monitor does not start with less than 5 % of its disk free, however much that is.
