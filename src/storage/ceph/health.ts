@@ -4,12 +4,12 @@ import { tryRead } from '../../util/files.ts';
 import type { Replica, Space } from '../storage.ts';
 import { askCluster, askProgram, type Command } from './commands.ts';
 import { fullRatio } from './config.ts';
-import { daemonName, replicasOf, spaceFile, type CephHost } from './host.ts';
+import { daemonName, replicasOf, spaceFile, type CephHost, type ServiceKind } from './host.ts';
 
 export const pools = ['metadata', 'data'] as const;
 export const groupsPerPool = 8;
-/** For all of a probe's requests, which take seconds on a busy host. A program that has exited fails it at once. */
-const probeTimeoutMs = 8_000;
+/** For each request, because a probe's requests add up on a busy host. A hanging program must fail it before the metrics give up. */
+const requestTimeoutMs = 3_000;
 
 export interface OsdMap {
   readonly osds: readonly { readonly osd: number; readonly uuid: string; readonly up: 0 | 1; readonly up_from: number }[];
@@ -35,9 +35,10 @@ const backlogOf = (groups: readonly PlacementGroup[]): number =>
   groups.reduce((sum, { info }) => sum + Math.max(1, info.stats.stat_sum.num_objects_degraded), 0);
 
 export async function readReplica(host: CephHost): Promise<Replica> {
-  const signal = AbortSignal.timeout(probeTimeoutMs);
-  const stateOf = async (kind: 'mon' | 'osd' | 'mds', prefix: string): Promise<string | undefined> =>
-    (await askProgram<{ readonly state: string }>(host, kind, { prefix }, signal))?.state;
+  const ask = <Reply>(kind: ServiceKind, command: Command): Promise<Reply | null> =>
+    askProgram<Reply>(host, kind, command, AbortSignal.timeout(requestTimeoutMs));
+  const stateOf = async (kind: ServiceKind, prefix: string): Promise<string | undefined> =>
+    (await ask<{ readonly state: string }>(kind, { prefix }))?.state;
   try {
     const [monitor, store, metadata] = await Promise.all([
       stateOf('mon', 'mon_status'),
@@ -46,7 +47,7 @@ export async function readReplica(host: CephHost): Promise<Replica> {
     ]);
     const groups: (PlacementGroup | null)[] = [];
     // A store answers only for the groups that it coordinates.
-    for (const query of groupQueries) groups.push(await askProgram<PlacementGroup>(host, 'osd', query, signal));
+    for (const query of groupQueries) groups.push(await ask<PlacementGroup>('osd', query));
     return {
       isOnline: ['leader', 'peon'].includes(monitor ?? '') && store === 'active' && metadata?.startsWith('up:') === true,
       pendingHeals: backlogOf(groups.filter((group) => group !== null).filter((group) => !isClean(group))),

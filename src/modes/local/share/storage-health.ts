@@ -5,7 +5,7 @@ import { shareOf } from './share.ts';
 import { describeOffline, type PartState } from '../../../domain/monitoring/part-state.ts';
 import { dataProblems } from '../../../storage/data-folders/folder.ts';
 
-/** Offline replicas and configuration warnings. Takes at most two seconds and changes nothing. */
+/** Offline replicas and configuration warnings. Changes nothing. */
 export async function storageProblems(cluster: LocalCluster, known?: readonly PartState[]): Promise<readonly string[]> {
   const replicas = known ?? (await shareOf(cluster).replicaStates());
   const offline = replicas.filter(({ state }) => state === 'offline').map((replica) => describeOffline(replica, replicas));
