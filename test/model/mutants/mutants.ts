@@ -978,7 +978,7 @@ export const mutants: readonly Mutant[] = [
     'shell.stopJupyter(node, signal)',
     'Promise.resolve(void [shell, node, signal])',
   ),
-  actors('etcd', 'learner-twice', 'a call whose answer was lost adds a second member', 'peerUrls.includes(peerUrl))) return;\n', ''),
+  actors('etcd', 'learner-twice', 'a call whose answer was lost adds a second member', 'peerUrls.includes(peerUrl)', 'false'),
   actors(
     'node',
     'one-table',

@@ -12,12 +12,14 @@ import { testsOf } from '../../model/mutants/test-map.ts';
 
 const root = join(import.meta.dirname, '../../..');
 
-test('every mutant has a unique name, changes exactly one location and has tests', () => {
+test('every mutant has a unique name, changes exactly one location, parses and has tests', () => {
   assert.equal(new Set(mutants.map(({ name }) => name)).size, mutants.length);
   const wrong = mutants.flatMap((mutant) => {
     const source = readFileSync(join(root, mutant.file), 'utf8');
     try {
-      assert.notEqual(plant(mutant, source), source, `${mutant.name} changes nothing`);
+      const planted = plant(mutant, source);
+      assert.notEqual(planted, source, `${mutant.name} changes nothing`);
+      if (mutant.file.endsWith('.ts')) assert.deepEqual(parseSync(mutant.file, planted).errors, [], `${mutant.name} does not parse`);
       assert.ok(testsOf(mutant.file).length > 0, `${mutant.name} has no tests`);
       return [];
     } catch (error) {
