@@ -91,6 +91,8 @@ export interface Part {
    * not wait for another host.
    */
   readonly isHeavy?: boolean;
+  /** Whether the established hosts must know a joining one before it starts. They then get the part first, without waiting for health. */
+  readonly admitsFirst?: boolean;
   /** Whether the part belongs on this host. If not, none of its hooks runs there, and what it installed is removed. */
   readonly runsOn: (placement: Placement) => boolean;
   /** The packages, ports and prerequisites for the preflight to check. Must be pure. */

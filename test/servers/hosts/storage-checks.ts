@@ -78,7 +78,7 @@ export async function checkFullStore(cluster: DeployedCluster, client: JupyterCl
   await cluster.redundant();
 }
 
-/** A host with a new disk for its replica, and a new host, each get every file. Then they alone serve them. */
+/** A host with a new disk for its replica, and a dead host's successor, each get every file. Then they alone serve them. */
 export async function checkReplicasAreRefilled(cluster: DeployedCluster, client: JupyterClient): Promise<void> {
   const { site } = cluster;
   const paths = hostPaths(cluster.name);
@@ -90,13 +90,14 @@ export async function checkReplicasAreRefilled(cluster: DeployedCluster, client:
   await site.server(2).host.sh(`rm -r ${cephData(paths)}`);
   assert.match(JSON.stringify((await cluster.deploy()).changes), /created a store/);
   await cluster.redundant();
-  await site.add(3);
-  await cluster.deploy();
+  await site.remove(site.server(3));
+  await site.add(4);
+  await cluster.deploy({ hosts: site.servers.map(({ address }) => address) });
   await cluster.redundant();
 
   await site.cut(site.server(1));
   await until('a save works', () => succeeds(client.save('refilled.txt', 'saved')), 120_000, 500);
-  assert.equal(await site.server(3).host.sh(checksums), original);
+  assert.equal(await site.server(4).host.sh(checksums), original);
   await site.server(1).host.boot();
   await cluster.redundant();
 }

@@ -29,6 +29,8 @@ async function addressProblem({ deployment, paths, run }: HookContext): Promise<
 
 export const floatingAddress: Part = {
   name: 'floating-address',
+  // A successor that gets no advertisements would take the address too.
+  admitsFirst: true,
   runsOn: ({ deployment, host }) => isControlHost(host) && deployment.floatingAddress !== null,
   needs: () => ({ packages: [{ name: 'keepalived', provides: 'keepalived' }] }),
 

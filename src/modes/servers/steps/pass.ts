@@ -23,13 +23,14 @@ export async function startPass(session: Session, part: string | null): Promise<
 
 async function startPart(session: Session, part: string): Promise<readonly Host[]> {
   const mode = session.record.state === 'running' ? 'start' : 'restart';
+  const { isHeavy = false, admitsFirst = false } = session.environment.parts.find(({ name }) => name === part) ?? {};
   if (part === 'daemon') await loadBackup(session);
   if (isChangingMembers(session)) {
     // Only a running quorum can change its members.
     if (mode === 'restart') await inParallel(session.established, (host) => apply(session, host, part, mode));
+    else if (admitsFirst) await inSequence(session.established, (host) => apply(session, host, part, 'restart'));
     await runHook(session, part, 'changeMembers');
   }
-  const isHeavy = session.environment.parts.find(({ name }) => name === part)?.isHeavy === true;
   const onEach = isHeavy && mode === 'start' ? inSequence : inParallel;
   return (await onEach(session.hosts, async (host) => ((await apply(session, host, part, mode)) ? [] : [host]))).flat();
 }

@@ -3,6 +3,7 @@ import { chmodSync, existsSync, mkdirSync, readdirSync, rmSync, statSync, writeF
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
+import { floatingAddress } from '../../../../src/modes/servers/parts/floating-address.ts';
 import { deployedSite, SimulatedSite } from './simulated-site.ts';
 
 const all = [1, 2, 3];
@@ -142,6 +143,26 @@ test('a dead and a live control host are replaced in one command', async () => {
   site.server(2).isOn = false;
   await site.deploy([3, 4, 5]);
   site.requireConverged([3, 4, 5]);
+});
+
+test("the other hosts accept a successor's advertisements before it takes part in the floating address", async () => {
+  using site = new SimulatedSite();
+  site.parts.push({
+    ...floatingAddress,
+    runsOn: ({ host }) => host.seat !== null,
+    needs: () => ({}),
+    health: async () => null,
+    resources: ({ deployment }) => ({
+      units: [{ name: 'vrrp.service', text: `[Install]\nWantedBy=multi-user.target\n# ${deployment.hosts.map(({ address }) => address)}` }],
+    }),
+  });
+  await site.deploy(all);
+  site.server(3).isOn = false;
+  await site.deploy([1, 2, 4]);
+  assert.deepEqual(
+    logged(site, /start .*vrrp/).map((line) => line[0]),
+    ['1', '2', '4'],
+  );
 });
 
 test('a host stays until the storage has healed, for as long as healing makes progress', async () => {
