@@ -74,7 +74,7 @@ export function mebibytes(min: number, max: number): ValueKind<number> {
   const { read, schema } = wholeNumber(min, max);
   return {
     placeholder: 'MIB',
-    allowed: `${min} to ${max} MiB, such as 512 or 2G`,
+    allowed: `${min} to ${max} MiB, such as 4096 or 4G`,
     read,
     normalize: (text) => String(sizeMib(text) ?? text),
     schema: orPattern(schema, '[0-9.]+ ?(k|m|g|t)i?b?'),

@@ -94,7 +94,7 @@ async function health(context: HookContext): Promise<string | null> {
   const { deployment, run } = context;
   const pid = (await run('systemctl', ['show', '--property=MainPID', '--value', unitName(deployment.name, 'daemon')])).trim();
   if (!(await run('ss', ['-Htnp', 'state', 'established'])).includes(`pid=${pid},`))
-    return `the daemon has not started; ${seeLog(context, 'daemon')}`;
+    return `the daemon has not started yet; ${seeLog(context, 'daemon')}`;
   const listening = await Promise.all(controlHosts(deployment).map(({ meshAddress }) => accepts(meshAddress, deployment.ports.api)));
   return listening.includes(true) ? null : `no daemon serves the API; ${seeLog(context, 'daemon')}`;
 }
