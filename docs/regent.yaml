@@ -18,7 +18,7 @@ agents: 3
 cpus: 0.5
 
 # MiB of memory per container (default: half of the RAM divided by nodes, within 512 to 2048; 1024 on servers or your own Mesos)
-# (256 to 1048576 MiB, such as 512 or 2G)
+# (256 to 1048576 MiB, such as 4096 or 4G)
 #mem: MIB
 
 # the node image: a file for `up`, a name for `run`
@@ -50,7 +50,7 @@ notebook: full
 #keep-outputs: KIND
 
 # space on the share for earlier versions and deleted files, in MiB; 0 keeps none (default: 1024)
-# (0 to 1048576 MiB, such as 512 or 2G)
+# (0 to 1048576 MiB, such as 4096 or 4G)
 #versions-size: MIB
 
 # time zone of kernels, terminals and jobs (default: UTC)
@@ -190,7 +190,7 @@ mesos-roles: ["*"]
 #storage: PATH
 
 # the disk space that each of CephFS' three replicas takes; it can only grow (default: up to a fifth of a shared disk)
-# (4096 to 1073741824 MiB, such as 512 or 2G)
+# (4096 to 1073741824 MiB, such as 4096 or 4G)
 #storage-size: MIB
 
 # etcd's heartbeat interval, in milliseconds; auto: a tenth of election-ms if that is set, else 90 to 100
@@ -202,7 +202,7 @@ heartbeat-ms: auto
 election-ms: auto
 
 # size of the keys in etcd above which it refuses puts, in MiB (default: an eighth of mem, at most 256)
-# (16 to 4096 MiB, such as 512 or 2G)
+# (16 to 4096 MiB, such as 4096 or 4G)
 #etcd-quota: MIB
 
 # warm preloads Jupyter in every container for a fast failover; cold saves that memory (for daemons, see standbys)
