@@ -91,7 +91,12 @@ function timesIn(file: string, heading: string): readonly string[] {
 }
 
 test("the README's figures match the results", () => {
-  const measured = [medianMs('failover', /new kernel/, 2), medianMs('servers', /power cut/), medianMs('everyday', /commit/, 2)];
+  const measured = [
+    medianMs('failover', /new kernel/, 2),
+    medianMs('servers', /power cut/),
+    medianMs('everyday', /commit/, 2),
+    medianMs('everyday-servers', /`git add`/, 2),
+  ];
   assert.deepEqual(timesIn('README.md', 'Performance'), measured.map(seconds));
 });
 
@@ -110,6 +115,7 @@ test("the manual's times for files match the results", () => {
   const measured = [/Save a notebook/, /Unpack/, /`git add`/, /`git status`/].flatMap((job) => [
     medianMs('everyday', job, 1),
     medianMs('everyday', job, 2),
+    medianMs('everyday-servers', job, 2),
   ]);
   assert.deepEqual(
     timesIn('docs/reference/performance.md', 'Files'),
