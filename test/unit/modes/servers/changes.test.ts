@@ -152,8 +152,8 @@ test("the other hosts accept a successor's advertisements before it takes part i
     runsOn: ({ host }) => host.seat !== null,
     needs: () => ({}),
     health: async () => null,
-    resources: ({ deployment }) => ({
-      units: [{ name: 'vrrp.service', text: `[Install]\nWantedBy=multi-user.target\n# ${deployment.hosts.map(({ address }) => address)}` }],
+    resources: ({ deployment: { hosts } }) => ({
+      units: [{ name: 'vrrp.service', text: '[Install]\nWantedBy=multi-user.target\n', restartOn: hosts.map(({ address }) => address) }],
     }),
   });
   await site.deploy(all);
