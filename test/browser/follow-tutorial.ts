@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { setTimeout as delay } from 'node:timers/promises';
 import type { Browser } from 'playwright-core';
 import { until } from '../support/deadline.ts';
 import { filmFailover } from './failover-animation.ts';
@@ -26,6 +27,8 @@ export async function followTutorial(
   await openNotebook(lab, jupyterUrl);
   const before = await runCell(lab, 0, firstCell);
   await lab.getByText('Variables saved').first().waitFor();
+  // JupyterLab loads its code for notifications with the first one. On a busy server, the variables are back sooner.
+  await lab.route('**/static/lab/*.js*', (route) => delay(8_000).then(() => route.continue()));
 
   // The daemon polls the kernels, so its status lags behind the page.
   const status = next('status');

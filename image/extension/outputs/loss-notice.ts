@@ -11,6 +11,11 @@ const notebooks = new Map<string, Process>();
 let notification = '';
 let lostAtMs = -Infinity;
 
+function showNotice(): void {
+  Notification.dismiss(notification);
+  notification = Notification.warning(describeNotice(notebooks), { autoClose: false });
+}
+
 export function suppressRestartDialog(panel: NotebookPanel): void {
   // JupyterLab has no setting for it.
   const { _onSessionStatusChanged: showDialog } = panel as unknown as { _onSessionStatusChanged: () => void };
@@ -24,13 +29,14 @@ export function notifyOfLosses({ context, losses, changed }: NotebookRuns): void
     if (performance.now() > lostAtMs + joinMs) notebooks.clear();
     lostAtMs = performance.now();
     notebooks.set((awaited = context.path), losses.process);
-    Notification.dismiss(notification);
-    notification = Notification.warning(describeNotice(notebooks), { autoClose: false });
+    showNotice();
   });
   changed.connect(() => {
     if (awaited === undefined || losses.process.variables === 'pending') return;
     notebooks.set(awaited, losses.process);
     awaited = undefined;
-    Notification.update({ id: notification, message: describeNotice(notebooks) });
+    // JupyterLab drops the update of a notification that it has not drawn yet.
+    if (document.getElementById(notification)) Notification.update({ id: notification, message: describeNotice(notebooks) });
+    else if (Notification.manager.has(notification)) showNotice();
   });
 }
