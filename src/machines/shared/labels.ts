@@ -30,5 +30,5 @@ export const advice = {
     "Check that the daemon's host has a route to the container, that a Calico policy admits it, and that the agent is not overloaded.",
   etcd: "Check etcd's log and `./regent ssh --root NAME-0 etcdctl member list`.",
   shortenWait: 'Stop the work that `./regent status` names, or repeat the command with `--timeout` to end it.',
-  storage: 'Check `./regent logs share`, that the share has free space, and that the user regent can write to /shared/notebooks.',
+  storage: 'Check that the share is mounted and has free space, and that the user regent can write to /shared/notebooks.',
 } as const;

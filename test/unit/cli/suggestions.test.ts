@@ -43,8 +43,9 @@ test('every suggested log exists on servers', async () => {
 });
 
 test('every suggested log exists on a local cluster, where a name selects the services of all agents', () => {
-  const services = ['daemon', 'daemon-2', 'dockerd', 'gateway', 'infra-etcd', 'mesos-master', 'share-agent1', 'share-agent2'];
-  for (const part of logsIn(sharedFolders)) assert.notDeepEqual(servicesNamed(part, services), [], part);
+  const withFolder = ['daemon', 'daemon-2', 'dockerd', 'gateway', 'infra-etcd', 'mesos-master'];
+  for (const part of logsIn(sharedFolders)) assert.notDeepEqual(servicesNamed(part, withFolder), [], part);
+  const services = [...withFolder, 'share-agent1', 'share-agent2'];
   assert.deepEqual(servicesNamed('share', services), ['share-agent1', 'share-agent2']);
   assert.deepEqual(servicesNamed('daemon', services), ['daemon', 'daemon-2'], 'either may be the active one');
   assert.deepEqual(servicesNamed('daemon-2', [...services, 'daemon-20']), ['daemon-2']);
