@@ -158,9 +158,9 @@ function cases(): void {
   }));
 
   test("a user who links their public key to root's still gets a certificate for their own", ci, async () => {
-    first.real.inside('cd /home/regent/.ssh && mv id_ed25519.pub kept && ln -s /root/.ssh/id_ed25519.pub id_ed25519.pub');
+    first.real.inside('ln -sf /root/.ssh/id_ed25519.pub /home/regent/.ssh/id_ed25519.pub');
     await shell.provision(first, { expectedFingerprint: null, keepsJupyter: true }, never);
-    first.real.inside('cd /home/regent/.ssh && mv kept id_ed25519.pub');
+    first.real.inside('ln -sf /etc/ssh/ssh_user_regent.pub /home/regent/.ssh/id_ed25519.pub');
     bothLogIn();
   });
 

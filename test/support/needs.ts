@@ -28,6 +28,7 @@ const contractTools = {
   ...chromium,
   nginx: 'nginx',
   openssl: 'openssl',
+  setfacl: 'acl',
   strace: 'strace',
 };
 

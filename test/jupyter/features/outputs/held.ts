@@ -242,7 +242,10 @@ export function heldCases(current: () => Fleet): void {
       }
       await route.continue();
     });
-    await tab.save();
+    // The run leaves the notebook unsaved, so only the response shows the end of the save.
+    const saved = tab.page.waitForResponse((response) => response.request().method() === 'PUT' && response.url().includes('hasty.ipynb'));
+    await tab.menu('File', 'docmanager:save');
+    await saved;
     await tab.page.close();
     notebook.pass('hasty');
     await becomes(() => notebook.printed, ['done\n']);
