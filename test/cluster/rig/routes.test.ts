@@ -56,6 +56,7 @@ const cluster: LocalCluster = {
   zookeeper: [],
   image: '',
   calicoBinDir: '',
+  ownShare: 'folder',
   agents,
 };
 const journal = journalOf(name);
@@ -89,7 +90,9 @@ async function end(child: ChildProcess | undefined): Promise<void> {
 
 describe("the upkeep of a local cluster's network", { concurrency: 1, skip: !canRun }, () => {
   before(async () => {
+    journal.note({ kind: 'folder', path: paths.run });
     mkdirSync(paths.run, { recursive: true });
+    mkdirSync(join(paths.state, 'storage/share/notebooks'), { recursive: true });
     writeDescription(cluster);
     await createNetwork(cluster, journal);
     children.push(
