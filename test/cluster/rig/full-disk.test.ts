@@ -80,7 +80,9 @@ def chunk(size=1 << 20):
     await eventually('the history names the disk', async () => {
       return (await regent('history')).match(/disk space left: .* filled it/g)?.length === reports || null;
     });
-    assert.match((await regent('status')).match(/disk space left: .*/g)?.at(-1) ?? '', action);
+    const latest = (await regent('status')).match(/disk space left: .*/g)?.at(-1) ?? '';
+    // `status` counts equal events in one line.
+    assert.match(latest.replace(/ \(\d+ times since \S+\)$/, ''), action);
     await assertUnharmed();
     assert.deepEqual(await containerIds(), ids);
   }
