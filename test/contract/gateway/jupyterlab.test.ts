@@ -179,10 +179,13 @@ function cases(): void {
     await kernelIsIdle();
     await runActiveCell();
     await shows(1, 'False 42');
-    // The cell's number comes after its output, and changes the notebook again.
-    await cell(1).getByText('[*]:').waitFor({ state: 'detached' });
-    await page.keyboard.press('Control+s');
-    await page.locator('.lm-TabBar-tab.jp-mod-dirty').waitFor({ state: 'detached' });
+    // Late replies of the kernel, such as the cell's number, change the notebook again.
+    const save = async (): Promise<boolean> => {
+      await page.keyboard.press('Control+s');
+      return (await page.locator('.lm-TabBar-tab.jp-mod-dirty').count()) === 0;
+    };
+    await until('the notebook is saved', save, timeoutMs, 1_000);
+    assert.match(readFileSync(join(share, 'notebooks/open.ipynb'), 'utf8'), /False 42/);
     assert.equal(await page.locator('.jp-Dialog').count(), 0, 'no dialog reports a changed file');
     assert.equal(await openTerminal(), 'opened', 'the earlier terminal can be opened');
   });

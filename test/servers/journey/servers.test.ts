@@ -52,18 +52,20 @@ journey("the servers' journey", () => {
     test('doctor passes a folder that all hosts share, and deploy refuses one that they do not', () => checkNewShareIsTested(cluster));
   });
 
-  step('servers/release', () => {
+  // CI deploys this checkout instead: the release and the move take a quarter of an hour, and the release fails on a starved machine.
+  const deployLastRelease = (): void => {
     test(`${lastRelease.version} takes bare servers to a URL at which a cell runs`, async () => {
       const client = await deployOnce(() => deployRelease(cluster, lastRelease));
       await client.assertCellRuns();
     });
-  });
+  };
+  step('servers/release', deployLastRelease, undefined, all);
 
   deployedStep(
     'servers/upgrade',
     'an interrupted upgrade moves the share from GlusterFS to CephFS, and keeps all data',
     (client, t) => checkMove(cluster, client, t),
-    { after: ['servers/release'] },
+    { ...all, after: ['servers/release'] },
   );
 
   deployedStep('servers/commands', 'operator commands work from the workstation, and another deploy changes nothing', async () => {
