@@ -115,7 +115,7 @@ export function hostProblems({ name, isControl, report, error }: HostStatus, dep
     add(`the storage replica on ${name} is offline`, `Check \`./regent logs ${name}/storage-keeper\`, and the logs of its ceph services.`);
   if (report.brick !== null && report.brick.pendingHeals > 0)
     add(
-      `storage heal pending: about ${report.brick.pendingHeals} of the objects on ${name} lack a copy`,
+      `the storage is recovering: about ${report.brick.pendingHeals} of the objects on ${name} lack a copy`,
       'They are copied automatically once every replica is online. Stop no other host until then.',
     );
   for (const problem of report.dataProblems ?? []) add(`on ${name}, ${problem}`, 'Check the folder and its mount on that host.', false);

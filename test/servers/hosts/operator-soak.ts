@@ -80,7 +80,7 @@ export const operatorSoak: Readonly<Record<string, (cluster: DeployedCluster) =>
     await assertFails(cluster, ['verify'], 1, /✗ C6.*\n.*replica on host3 is offline/);
     assert.match(
       await cluster.run('status'),
-      /redundancy is lost[^]*2 of 3 replicas online[^]*storage heal pending[^]*replica on host3 is offline/,
+      /redundancy is lost[^]*2 of 3 replicas online[^]*storage is recovering[^]*replica on host3 is offline/,
     );
     const metrics = await (
       await activeServer(cluster)
