@@ -14,7 +14,7 @@ import { shellQuote } from '../../../src/util/shell.ts';
 import { monitorPort } from '../../../src/domain/storage/ports.ts';
 import { scheduleCleanup } from '../../support/cleanup.ts';
 import { until } from '../../support/deadline.ts';
-import { slow } from '../../support/tags.ts';
+import { all, slow } from '../../support/tags.ts';
 import { asNobody, asRoot, attackedCluster, inside, leader, status, usesMesosContainerizer, type Result } from './shells.ts';
 import { name } from '../rig/test-cluster.ts';
 
@@ -224,7 +224,7 @@ print(ask("/v3/kv/put", {"key": "cmVnZW50LWF0dGFjaw==", "value": "eA=="}, header
 
   describe('on the gateway', () => {
     // The flood waits for answers, because 1,024 requests in progress would use up the limit of the address that it shares with the user.
-    test('10,000 idle upgrade requests keep no user from Jupyter', () => assertServesDuringFlood('127.0.0.1', 500));
+    test('10,000 idle upgrade requests keep no user from Jupyter', all, () => assertServesDuringFlood('127.0.0.1', 500));
 
     test('a burst of 10,000 requests from another address keeps no user from Jupyter', slow, () =>
       assertServesDuringFlood('127.0.0.2', 10_000),

@@ -53,5 +53,5 @@ journey('the local journey', () => {
   step('local/logins', loginTests, useClusterWithFolderAndLogins);
   step('local/attacks', attacks, useClusterWithFolderAndLogins);
   step('local/settings', settingsUnderLoadTests, useClusterWithFolderAndLogins);
-  step('local/storage', storageTests);
+  step('local/storage', storageTests, undefined, all);
 });

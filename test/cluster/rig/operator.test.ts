@@ -1,4 +1,3 @@
-// @tags ci
 /** The operator commands against `run` and `gateway`. The tests share one cluster and run in order. */
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';

@@ -1,4 +1,3 @@
-// @tags ci
 /** A run of the demo, copied as a test, repeats that run. */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';

@@ -1,4 +1,3 @@
-// @tags ci
 /** On 500 generated runs with overlapping faults, the incidents agree with the simulator. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';

@@ -161,6 +161,4 @@ test('an emptied replica and a replaced host get every file', slow, () => cluste
 
 test('Jupyter leaves a host with a full disk, and the host can be drained', slow, (t) => cluster.withJournals(checkFullDisk(cluster, t)));
 
-deployedTest('undeploy removes services, files and network settings, and keeps the data on every host', () =>
-  checkUndeploy(cluster, client, bare),
-);
+deployedTest('undeploy removes services, files and network settings, and keeps the data on every host', () => checkUndeploy(cluster, bare));

@@ -1,13 +1,17 @@
-/** A host's power cut and `undeploy`, for a new and for an upgraded deployment. */
+/** An interrupted `deploy`, a host's power cut and `undeploy`, for a new and for an upgraded deployment. */
 import assert from 'node:assert/strict';
+import { readdirSync } from 'node:fs';
 import type { TestContext } from 'node:test';
-import { hostPaths } from '../../../src/modes/servers/paths.ts';
+import { shareMount } from '../../../src/modes/servers/parts/host-storage.ts';
+import { hostPaths, unitName } from '../../../src/modes/servers/paths.ts';
+import { until } from '../../support/deadline.ts';
 import { historyOf } from './failover-checks.ts';
 import { checkPowerCutReplay } from './incident-checks.ts';
 import { checkWithHostDown } from './operator-checks.ts';
 import type { DeployedCluster } from './site/deployed-cluster.ts';
 import type { JupyterClient } from './site/jupyter-client.ts';
-import type { Site } from './site/site.ts';
+import { isAlive } from './site/namespace.ts';
+import type { Server, Site } from './site/site.ts';
 import { describeExperience, type User } from './site/user.ts';
 import { arrangeWorstHost } from './site/worst-host.ts';
 
@@ -18,6 +22,19 @@ const configuration = `ip -4 -brief address | sed 's/@[^ ]* */ /'; ip -4 route; 
   ps -eo comm= | grep -E 'etcd|^loader$|docker|containerd|java|node|MainThread|mesos|calico|python|^regent-|wireguard|keepalived' || true`;
 
 export const readConfiguration = (site: Site): Promise<readonly string[]> => site.onAll(configuration);
+
+/** Kills `deploy` and its SSH clients as soon as the unit runs on the server. */
+export async function interruptDeploy(cluster: DeployedCluster, { host }: Server, unit: string): Promise<void> {
+  const deploy = cluster.site.workstation.spawn(cluster.argv('deploy', '--yes', '--quiet'));
+  deploy.stdout.resume();
+  const hasStarted = (): boolean => readdirSync(host.path('/run/systemd/units')).includes(`invocation:${unitName(cluster.name, unit)}`);
+  try {
+    await until(`${unit} starts`, () => hasStarted() || !isAlive(deploy), 600_000, 100);
+    assert.ok(isAlive(deploy), `deploy exited before ${unit} started`);
+  } finally {
+    if (deploy.pid !== undefined && isAlive(deploy)) process.kill(-deploy.pid, 'SIGKILL');
+  }
+}
 
 /** Cuts the power of the host with every leading role while the user works, and boots it again. */
 export async function checkPowerCut(cluster: DeployedCluster, client: JupyterClient, user: User, t: TestContext): Promise<void> {
@@ -57,8 +74,8 @@ export async function checkTotalPowerCut(cluster: DeployedCluster): Promise<void
 }
 
 /** Undeploys, and checks that only the data stays. @param bare the hosts' configuration before the first `deploy` */
-export async function checkUndeploy(cluster: DeployedCluster, client: JupyterClient, bare: readonly string[]): Promise<void> {
-  await client.save('undeployed.txt', 'kept by undeploy');
+export async function checkUndeploy(cluster: DeployedCluster, bare: readonly string[]): Promise<void> {
+  await cluster.site.server(1).host.sh(`echo 'kept by undeploy' >${shareMount(hostPaths(cluster.name))}/undeployed.txt`);
   await cluster.run('undeploy', '--yes');
   const { install } = hostPaths(cluster.name);
   const left = await readConfiguration(cluster.site);

@@ -6,30 +6,16 @@ import { shareMount } from '../../../../src/modes/servers/parts/host-storage.ts'
 import { hostPaths, unitName } from '../../../../src/modes/servers/paths.ts';
 import { cacheDirectory } from '../../../../src/host/image/image.ts';
 import { command } from '../../../../src/util/process.ts';
+import { interruptDeploy } from '../../hosts/lifecycle-checks.ts';
 import { operatorSoak } from '../../hosts/operator-soak.ts';
 import type { DeployedCluster } from '../../hosts/site/deployed-cluster.ts';
-import { isAlive } from '../../hosts/site/namespace.ts';
 import type { Server } from '../../hosts/site/site.ts';
 import { linkOrCopy, thisCheckout } from '../../hosts/test-host.ts';
-import { until } from '../../../support/deadline.ts';
 import type { Scenario } from './scenario.ts';
 
 const addresses = (servers: readonly Server[]): readonly string[] => servers.map(({ address }) => address);
 
 const withoutFailures: Pick<Scenario, 'check'> = { check: ({ failures }) => assert.deepEqual(failures, []) };
-
-/** Kills `deploy` and its SSH clients as soon as the unit runs on the server. */
-export async function interruptDeploy(cluster: DeployedCluster, { host }: Server, unit: string): Promise<void> {
-  const deploy = cluster.site.workstation.spawn(cluster.argv('deploy', '--yes', '--quiet'));
-  deploy.stdout.resume();
-  const hasStarted = (): boolean => readdirSync(host.path('/run/systemd/units')).includes(`invocation:${unitName(cluster.name, unit)}`);
-  try {
-    await until(`${unit} starts`, () => hasStarted() || !isAlive(deploy), 600_000, 100);
-    assert.ok(isAlive(deploy), `deploy exited before ${unit} started`);
-  } finally {
-    if (deploy.pid !== undefined && isAlive(deploy)) process.kill(-deploy.pid, 'SIGKILL');
-  }
-}
 
 export const operatorCommands: Scenario = {
   async run({ cluster, client, log }) {
