@@ -84,7 +84,7 @@ export async function checkUndeploy(cluster: DeployedCluster, bare: readonly str
     bare,
   );
   for (const kept of await cluster.site.onAll(`cd ${install}; echo * */*`)) assert.match(kept, /^engines( engines\/ceph-\w+)+\n$/);
-  assert.deepEqual(await cluster.site.onAll(`ls ${hostPaths(cluster.name).data}/mounts | grep etcd-members || true`), ['', '', '']);
+  assert.deepEqual(await cluster.site.onAll(`find ${hostPaths(cluster.name).data}/mounts -path '*/etcd-members/*'`), ['', '', '']);
   const block = `${hostPaths(cluster.name).data}/ceph/osd/block`;
   // A store is one file, in which a small file's content is contiguous.
   const stores = await cluster.site.onAll(`grep -lF 'kept by undeploy' ${block}`);
