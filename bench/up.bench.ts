@@ -3,6 +3,8 @@
  * create a replicated share: GlusterFS for the script, CephFS for Regent. On a restart, both keep image and share. All downloads are
  * cached, and the two take turns on one machine.
  */
+import { cacheDirectory } from '../src/host/cache.ts';
+import { provideCeph } from '../src/storage/ceph/programs.ts';
 import { deferCleanup } from './cleanup.ts';
 import { comparedRow } from './compare.ts';
 import { takeEqualWeight } from './equal-weight.ts';
@@ -22,6 +24,8 @@ type Starts = Readonly<Record<'first' | 'restart', number>>;
 export default async function measure(): Promise<readonly Row[]> {
   // The script goes first, and cannot build the image that it loads.
   regent('image');
+  // Otherwise, Regent's first round would include this build.
+  await provideCeph(cacheDirectory(), (line) => process.stderr.write(`${line}\n`));
   using weight = takeEqualWeight();
   const [theirs = [], ours = []] = await takeTurns(rounds, [() => timeScript(weight.cgroupParent), timeRegent]);
   return subjects.map(([key, what]) => {
