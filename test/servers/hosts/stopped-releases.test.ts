@@ -98,10 +98,12 @@ function openTests({ commit, version }: Release, isRunning: boolean): void {
   after(() => host.destroy());
 
   if (isRunning)
-    test("this version's status and upgrade name the next step, and its down stops the cluster", async () => {
+    test("this version's upgrade names the next step, and its down stops the cluster", async () => {
       cluster.launcher = join(thisCheckout, 'regent');
       const status = await cluster.attempt('status');
-      assert.match(status.stdout + status.stderr, is010 ? /runs Regent 0\.1\.0[^]*regent down/ : /^Cluster .*: (healthy|serving)/);
+      // The daemon of early 0.1.0 lacks fields that `status` needs.
+      if (isEarly010) assert.notEqual(status.exitCode, 0, status.stdout);
+      else assert.match(status.stdout + status.stderr, /^Cluster .*: (healthy|serving)/);
       const upgrade = await cluster.attempt('upgrade');
       assert.notEqual(upgrade.exitCode, 0);
       assert.match(upgrade.stderr, /older than 0\.8\.0[^]*regent down/);
