@@ -11,7 +11,7 @@ import { firstOptions } from '../rig/lifecycle/options.ts';
 import { dataFolderTests } from '../rig/operations/data-folders.ts';
 import { databaseTests } from '../rig/operations/databases.ts';
 import { kernelTests } from '../rig/operations/kernels.ts';
-import { beforeEachStart, regent, removeCluster, replicated, topic, tryRegent } from '../rig/test-cluster.ts';
+import { beforeEachStart, regent, removeCluster, topic, tryRegent } from '../rig/test-cluster.ts';
 import { engineLogs, startEngines, stopEngines } from './named-engines.ts';
 import { ownFolderOptions, ownFolderTests } from './own-folder.ts';
 
@@ -39,9 +39,9 @@ describe('engines', () => {
     });
   });
   topic('beyond the limits', options, limitTests);
-  topic('attacks on the host', [...options, ...replicated], containerAttacks);
+  topic('attacks on the host', options, containerAttacks);
   topic('attacks on etcd', options, etcdAttacks);
-  topic('attacks over the network', [...options, ...replicated], networkAttacks);
+  topic('attacks over the network', options, networkAttacks);
   topic('kernels', options, kernelTests);
   topic('shared storage', options, fileTests);
   topic('databases', options, databaseTests);

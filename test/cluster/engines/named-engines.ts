@@ -18,8 +18,9 @@ const running: ChildProcess[] = [];
 /** Returns the options of `up`. An engine whose variable is not set stays embedded. */
 export async function startEngines(upOptions: readonly string[]): Promise<readonly string[]> {
   const calico = calicoFolder === undefined ? [] : ['--calico-bin', calicoFolder];
-  // `rig up` makes the mounts, so the `up` that follows cannot choose others.
-  const mounts = upOptions.flatMap((flag, k) => (['--storage', '--notebook-dir'].includes(flag) ? upOptions.slice(k, k + 2) : []));
+  // `rig up` creates the storage and makes the mounts, so the `up` that follows cannot choose others.
+  const mountFlags = ['--storage', '--storage-size', '--notebook-dir'];
+  const mounts = upOptions.flatMap((flag, k) => (mountFlags.includes(flag) ? upOptions.slice(k, k + 2) : []));
   return [...calico, ...(mesosFolder === undefined ? [] : await startMesos(mesosFolder, [...calico, ...mounts]))];
 }
 
