@@ -1,7 +1,11 @@
 /** Recovery from a lost quorum, which depends on whether users have written to etcd. */
 import assert from 'node:assert/strict';
+import { renameSync } from 'node:fs';
+import { join } from 'node:path';
 import { test } from 'node:test';
 import { readStatusOf } from '../../../../src/modes/local/access/api.ts';
+import { memberDataFolder } from '../../../../src/modes/local/agents/member-data.ts';
+import { clusterPaths } from '../../../../src/modes/local/description.ts';
 import { slow } from '../../../support/tags.ts';
 import { name, regent, tryRegent } from '../test-cluster.ts';
 import { asRoot, asUser, docker, eventually, idOf, inWorld, members, put, read, succeeds, writeDirectly } from './etcd-client.ts';
@@ -45,6 +49,11 @@ export function quorumTests(): void {
       }
     });
     assert.match(state, /quorumLost/);
+    // The agents share one disk, so the recovery would find the missed writes in the dead members' logs.
+    for (const { taskId } of [leader, follower]) {
+      const folder = join(memberDataFolder(clusterPaths(name).state), taskId);
+      renameSync(join(folder, 'etcd'), join(folder, 'lost'));
+    }
     assert.match(await regent('status'), /- etcd has lost its quorum.*regent recover/);
     const roles = (await readStatusOf(name)).containers.map(({ etcdMember }) => etcdMember);
     assert.ok(roles.includes('follower') && !roles.includes('learner'), roles.join());
