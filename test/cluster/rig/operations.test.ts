@@ -1,5 +1,6 @@
 // @tags mariadb
 /** Day-to-day operations on one local cluster. Select a topic with --test-name-pattern. */
+import { join } from 'node:path';
 import { after, describe } from 'node:test';
 import { accessTests } from './operations/access.ts';
 import { applyTests } from './operations/apply.ts';
@@ -16,15 +17,17 @@ import { monitoringOptions, monitoringTests } from './operations/monitoring.ts';
 import { notebookDirOptions, notebookDirTests } from './operations/notebook-dir.ts';
 import { statusBarTests } from './operations/status-bar.ts';
 import { switchoverTests } from './operations/switchover.ts';
-import { removeCluster, replicated, topic } from './test-cluster.ts';
+import { removeCluster, replicated, scratch, topic } from './test-cluster.ts';
 
 describe('operations', () => {
   const options = [...backupOptions(), ...monitoringOptions];
+  // These topics get another cluster, whose backups must stay out of the repository that the topic `backup` lists and restores.
+  const replicatedOptions = [...backupOptions(join(scratch, 'replicated-backups')), ...monitoringOptions, ...replicated];
   const folderOptions = notebookDirOptions();
   after(removeCluster);
 
-  topic('monitoring', [...options, ...replicated], monitoringTests);
-  topic('status bar', [...options, ...replicated], statusBarTests);
+  topic('monitoring', replicatedOptions, monitoringTests);
+  topic('status bar', replicatedOptions, statusBarTests);
   topic('model paths', options, modelPathTests);
   topic('access', options, accessTests);
   topic('switchover', options, switchoverTests);

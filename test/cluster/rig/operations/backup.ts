@@ -24,10 +24,10 @@ const hourMs = 3_600_000;
 const dueMs = (Math.floor(Date.now() / hourMs) + 12) * hourMs;
 
 /** Creates the password file, and returns the options of `up`. */
-export function backupOptions(): readonly string[] {
+export function backupOptions(location = repository): readonly string[] {
   writeFileSync(passwordFile, `${password}\n`, { mode: 0o600 });
   const time = `${new Date(dueMs + 8 * hourMs).toISOString().slice(11, 16)} Asia/Shanghai`;
-  return ['--backup-repository', repository, '--backup-password-file', passwordFile, '--backup-keep', '1', '--backup-time', time];
+  return ['--backup-repository', location, '--backup-password-file', passwordFile, '--backup-keep', '1', '--backup-time', time];
 }
 
 const docker = (...args: string[]) => command('docker', ['-H', readClusterFiles(name).cluster.dockerHost, ...args]);
