@@ -24,7 +24,8 @@ async function assertDataKept(): Promise<void> {
 }
 
 before(async () => {
-  folder = await createDisk('10G', cleanup);
+  // The last test needs three stores of 4 GiB, and 3 GiB beside them.
+  folder = await createDisk('20G', cleanup);
   cleanup.defer(removeCluster);
   await mountStateBeside(folder, cleanup);
   await startCluster(['--storage', folder, '--kernels', 'spread']);
@@ -74,10 +75,10 @@ test('a drain waits until the share has room for a 96 MB array, and gives it up 
   await run('import numpy; big = numpy.random.rand(12_000_000); total = big.sum()');
   const filler = join(folder, 'filler');
   t.after(() => rmSync(filler, { force: true }));
-  /** Leaves 40 MB beyond the tenth that checkpoints keep free, and drains the kernel's agent. */
+  /** Leaves 40 MB beyond the 1 GiB that checkpoints keep free, and drains the kernel's agent. */
   async function drainWithoutRoom(...options: readonly string[]) {
-    const { bavail, blocks, bsize } = statfsSync(folder);
-    await command('fallocate', ['--length', String(Math.round((bavail - blocks / 10) * bsize - 40e6)), filler]);
+    const { bavail, bsize } = statfsSync(folder);
+    await command('fallocate', ['--length', String(bavail * bsize - 2 ** 30 - 40e6), filler]);
     const findHost = async () => (await healthy()).containers.find(({ kernels }) => kernels?.some(({ id }) => id === kernel)) ?? null;
     const agent = (await eventually('the status shows the kernel', findHost)).agent ?? '';
     const result = await tryRegent('drain', agent, '--json', ...options);
