@@ -48,7 +48,7 @@ export function needsByTag(): Readonly<Record<string, TestNeeds>> {
     mariadb: { programs: { mariadbd: 'mariadb-server-core', my_print_defaults: 'mariadb-client-core' } },
     compat: withCluster(chromium),
     journeys: withCluster({ ...features, ...testHosts, ...chromium }),
-    rig: withCluster({ ...features, ...peers, ...prometheus, ...zooKeeperPrograms }),
+    rig: withCluster({ ...features, ...peers, ...prometheus, ...zooKeeperPrograms, ...chromium }),
     attacks: withCluster({ ...dataPrograms, ...chromium, dnsmasq: 'dnsmasq-base' }),
     hosts: withCluster({ ...testHosts, ...uplink, ...chromium }),
     soak: withCluster({ ...testHosts, ...postgres, ...chromium }),

@@ -15,7 +15,7 @@ before(async () => {
 after(() => host.destroy());
 
 for (const [baseline, module, code] of [
-  ['Swarm', 'swarm.ts', 'await (await module.startSwarm()).end()'],
+  ['Swarm', 'swarm.ts', 'await (await module.startSwarm()).stop()'],
   ['shell script', 'plain-cluster.ts', 'using cluster = new module.PlainCluster(); await cluster.up()'],
 ])
   test(`the benchmarks' ${baseline} baseline leaves the host unchanged`, async () => {
