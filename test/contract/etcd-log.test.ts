@@ -7,12 +7,13 @@ import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync }
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
-import { pythonDirectory } from '../../src/host/image/image.ts';
 import { command } from '../../src/util/process.ts';
 import { until } from '../support/deadline.ts';
 import { freePort } from '../support/free-ports.ts';
+import { provideTestEnvironment } from '../support/python/environment.ts';
 import { etcdProgram } from './servers.ts';
 
+const python = await provideTestEnvironment();
 const folder = mkdtempSync(join(tmpdir(), 'regent-log-'));
 after(() => rmSync(folder, { recursive: true }));
 
@@ -45,8 +46,8 @@ async function startEtcd(name: string, ...flags: string[]) {
 }
 
 function withLog(name: string, code: string): Promise<string> {
-  const prelude = `import json, pathlib, sys; sys.path.insert(0, sys.argv[1]); from regent_jupyter.etcd import wal; log = wal.Log(pathlib.Path(sys.argv[2]))`;
-  return command('python3', ['-B', '-c', `${prelude}\n${code}`, join(pythonDirectory, 'src'), join(folder, name, 'member')]);
+  const prelude = `import json, pathlib, sys; from regent_jupyter.etcd import wal; log = wal.Log(pathlib.Path(sys.argv[1]))`;
+  return command(python, ['-B', '-c', `${prelude}\n${code}`, join(folder, name, 'member')]);
 }
 
 const positionOf = async (name: string) =>

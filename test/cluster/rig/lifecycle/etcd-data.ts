@@ -98,4 +98,11 @@ export function etcdDataTests(): void {
       return members.every(({ Status }) => Status.dbSize < 40 * 2 ** 20);
     });
   });
+
+  // Sectors of zeros look like a torn write, so the reader of a log verifies each of those values.
+  test('up starts from logs that hold the zeros which filled the quota', async () => {
+    await regent('down');
+    await regent('up');
+    assert.equal(await read('more'), 'x');
+  });
 }

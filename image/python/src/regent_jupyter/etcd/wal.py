@@ -13,6 +13,8 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
+from crc32c import crc32c
+
 METADATA, ENTRY, HARD_STATE, SNAPSHOT = 1, 2, 3, 5
 CONFIGURATION_CHANGE = 1
 ADD_VOTER, REMOVE_MEMBER = 0, 1
@@ -22,23 +24,6 @@ LENGTH_BITS = 56
 ALIGNMENT = 8
 SECTOR = 512
 UNWRITTEN_SECTOR = bytes(SECTOR)
-CASTAGNOLI = 0x82F63B78
-
-
-def crc_of_byte(crc: int) -> int:
-    for _ in range(8):
-        crc = (crc >> 1) ^ (CASTAGNOLI if crc & 1 else 0)
-    return crc
-
-
-CRC_TABLE = [crc_of_byte(byte) for byte in range(256)]
-
-
-def crc32c(previous: int, data: bytes) -> int:
-    crc = previous ^ 0xFFFFFFFF
-    for byte in data:
-        crc = CRC_TABLE[(crc ^ byte) & 0xFF] ^ (crc >> 8)
-    return crc ^ 0xFFFFFFFF
 
 
 class Message:
@@ -109,7 +94,7 @@ class Segment:
             record = self._record_at(self.end)
         except ValueError:
             return True
-        return not record.content(3) or record.integer(2) != crc32c(self.crc, record.content(3))
+        return not record.content(3) or record.integer(2) != crc32c(record.content(3), self.crc)
 
     def _record_at(self, offset: int) -> Message:
         start = offset + LENGTH.size
@@ -205,7 +190,7 @@ class Log:
         if position.index <= state.integer(3):
             return
         data = encode(max(position.term, state.integer(1)), state.integer(2), position.index)
-        record = encode(HARD_STATE, crc32c(segment.crc, data), data)
+        record = encode(HARD_STATE, crc32c(data, segment.crc), data)
         padding = -len(record) % ALIGNMENT
         length = len(record) | ((0x80 | padding) << LENGTH_BITS if padding else 0)
         with segment.path.open("r+b") as file:
