@@ -33,8 +33,8 @@ const dependsOnMode = ['src/operations/{api-cluster.ts,backup,ssh,status,verify}
 /** These create, damage, remove or re-key a cluster, move its containers, or run for long. Each has its own cluster tests. */
 const notRun = /^(up|down|rig|run|gateway|service|image|(un)?deploy|restore|rotate|drain|chaos|verify|inspect|apply --image)\b/;
 
-/** Only a cluster with logins, data folders or scheduled backups suggests these. The tests of those features run them. */
-const needsFeature = /^(users forget-gateway|logs data|backup list)\b/;
+/** Only a cluster with logins, data folders, CephFS or scheduled backups suggests these. The tests of those features run them. */
+const needsFeature = /^(users forget-gateway|logs (data|ceph)|backup list)\b/;
 
 /** What these commands answer if nothing is wrong. To know that, they must have reached the daemon. */
 const nothingToDo = /nothing to recover|no rollout|cannot do that while its state is managing/;

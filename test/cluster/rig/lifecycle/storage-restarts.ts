@@ -38,6 +38,7 @@ export function storageRestartTests(): void {
       const [verify, status] = [await tryRegent('verify'), await tryRegent('status')];
       assert.notEqual(verify.exitCode, 0);
       for (const { stdout } of [verify, status]) assert.match(stdout, /replica-agent3 is offline \(2 of 3 replicas online\)/);
+      assert.match(await regent('logs', 'ceph'), /ceph-mon-agent1[^]*ceph-osd-agent3/);
     } finally {
       await startService(services, 'ceph-osd-agent3');
     }

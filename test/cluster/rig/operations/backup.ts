@@ -82,8 +82,8 @@ export function backupTests(): void {
   test('a backup whose container is killed midway fails, and the earlier one stays', async () => {
     const { containers } = await healthy();
     const earlier = await lastSuccess();
-    // Reading this takes far longer than the test waits.
-    await asUser('truncate -s 1T endless');
+    // Reading this takes far longer than the test waits. tar would not read a file without any data.
+    await asUser('echo data >endless; truncate -s 1T endless');
     const running = tryRegent('backup', '--json');
     const findReader = async () => {
       for (const { containerId } of containers) if ((await docker('top', containerId ?? '')).includes('tar --create')) return containerId;
