@@ -120,7 +120,8 @@ describe('one failed lookup on the share', { skip: noNode, ...ci }, () => {
     execFileSync('chown', ['-R', '0:0', onShare('.regent')]);
     const trace = join(node.folder, 'trace');
     const fault = ['--trace=read', '--inject=read:error=EIO:when=1', `-P${onShare(`.regent/snapshots/${name}`)}`];
-    const command = ['chroot', root(), ...environment, 'ETCD_INITIAL_CLUSTER=', ...python('seed_etcd')];
+    const seed = ['/usr/bin/python3', '-Bsc', operations, 'seed_etcd'];
+    const command = ['chroot', root(), ...environment, 'ETCD_INITIAL_CLUSTER=', ...seed];
     assert.equal(String(execFileSync('strace', ['-fo', trace, ...fault, ...command])), 'keys\n[]\n');
     assert.match(readFileSync(trace, 'utf8'), /INJECTED/);
   });
