@@ -157,7 +157,13 @@ test('a full store fails saves until files are deleted, or it grows', slow, (t) 
   cluster.withJournals(checkFullStore(cluster, client, t)),
 );
 
-test('an emptied replica and a replaced host get every file', slow, () => cluster.withJournals(checkReplicasAreRefilled(cluster, client)));
+test('an emptied replica and a replaced host get every file', slow, () =>
+  cluster.withJournals(
+    checkReplicasAreRefilled(cluster, client, async () => {
+      bare = [...bare.slice(0, 2), ...(await readConfiguration(site)).slice(2)];
+    }),
+  ),
+);
 
 test('Jupyter leaves a host with a full disk, and the host can be drained', slow, (t) => cluster.withJournals(checkFullDisk(cluster, t)));
 

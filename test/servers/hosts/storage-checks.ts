@@ -78,8 +78,15 @@ export async function checkFullStore(cluster: DeployedCluster, client: JupyterCl
   await cluster.redundant();
 }
 
-/** A host with a new disk for its replica, and a dead host's successor, each get every file. Then they alone serve them. */
-export async function checkReplicasAreRefilled(cluster: DeployedCluster, client: JupyterClient): Promise<void> {
+/**
+ * A host with a new disk for its replica, and a dead host's successor, each get every file. Then they alone serve them.
+ * @param beforeJoining runs while the successor is still bare
+ */
+export async function checkReplicasAreRefilled(
+  cluster: DeployedCluster,
+  client: JupyterClient,
+  beforeJoining: () => Promise<void>,
+): Promise<void> {
   const { site } = cluster;
   const paths = hostPaths(cluster.name);
   const checksums = `cd ${shareMount(paths)}/refilled; md5sum *`;
@@ -92,6 +99,7 @@ export async function checkReplicasAreRefilled(cluster: DeployedCluster, client:
   await cluster.redundant();
   await site.remove(site.server(3));
   await site.add(4);
+  await beforeJoining();
   await cluster.deploy({ hosts: site.servers.map(({ address }) => address) });
   await cluster.redundant();
 
