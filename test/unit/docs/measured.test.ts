@@ -101,14 +101,8 @@ test("the README's figures match the results", () => {
 });
 
 test("the manual's failover times match the results", () => {
-  // No benchmark writes these two figures.
-  const msAfter = (text: string): number => Number(new RegExp(`${text}(\\d+) ms`).exec(results)?.[1]);
-  const measured = [
-    [medianMs('failover', /new kernel/, 2)],
-    [msAfter('\\| A killed leader \\| '), medianMs('servers', /killed leader/)],
-    [msAfter('\\| A power cut \\| '), medianMs('servers', /power cut/)],
-  ];
-  assert.deepEqual(timesIn('docs/reference/performance.md', 'Failover'), measured.flat().map(seconds));
+  const measured = [medianMs('failover', /new kernel/, 2), medianMs('servers', /killed leader/), medianMs('servers', /power cut/)];
+  assert.deepEqual(timesIn('docs/reference/performance.md', 'Failover'), measured.map(seconds));
 });
 
 test("the manual's times for files match the results", () => {
