@@ -2,6 +2,7 @@
 import type { ActorRefFrom } from 'xstate';
 import { wordsOf, type StateLabel, type StateWords } from '#inspector/state-words.ts';
 import { describeRefusal } from '../domain/mesos/refusals.ts';
+import { joined } from '../domain/words.ts';
 import type { containerMachine } from '../machines/containers/container.machine.ts';
 import type { ClusterSnapshot } from './cluster-facts.ts';
 
@@ -69,7 +70,7 @@ function waitsIn(subject: string, snapshot: Labelled | undefined, reason = ''): 
 
 function formatWaits(waits: readonly Wait[]): string {
   const [{ waitsFor, reason, operator } = { waitsFor: '', reason: '', operator: '' }] = waits;
-  const subjects = new Intl.ListFormat('en-GB').format(waits.map(({ subject }) => subject));
+  const subjects = joined(waits.map(({ subject }) => subject));
   const wait = `${subjects} ${waits.length === 1 ? 'waits' : 'wait'} for ${waitsFor}${reason === '' ? '' : ` (${reason})`}.`;
   return operator === '' ? wait : `${wait} ${operator}`;
 }

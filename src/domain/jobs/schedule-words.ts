@@ -1,5 +1,6 @@
 /** A schedule in words. They are built from the values that the parsed pattern matches, so they cannot disagree with the due times. */
 import { CronPattern } from 'croner';
+import { joined } from '../words.ts';
 import { needsBothDays, patternOf, type Schedule } from './schedule.ts';
 
 const weekdays = ['Monday', 'Tuesday', 'Wednesday', 'Thursday', 'Friday', 'Saturday', 'Sunday'];
@@ -9,7 +10,6 @@ const lastWeekOnly = 32;
 const maxListedTimes = 6;
 
 const indexesOf = (flags: readonly unknown[]): readonly number[] => flags.flatMap((flag, k) => (flag ? k : []));
-const joined = (items: readonly string[]): string => [items.slice(0, -1).join(', '), items.at(-1)].filter(Boolean).join(' and ');
 const clock = (minutes = 0): string => [Math.floor(minutes / 60), minutes % 60].map((part) => String(part).padStart(2, '0')).join(':');
 
 /** Lists ascending values, with three or more consecutive ones as a range. */
