@@ -229,16 +229,18 @@ print(len(made))`;
     test('under the Mesos containerizer, the daemon replaces that container', async (t) => {
       if (!usesMesosContainerizer()) return t.skip('upkeep guards Docker containers');
       const config = readFileSync(configPath(name), 'utf8');
+      const thresholdOf = async (id: string): Promise<number> => Number((await inside(id, 'cat /run/regent/min-free-disk')).out);
       t.after(async () => {
         await restartDaemon(config);
-        const isReset = async (): Promise<boolean> => Number((await inside(await leader(), 'cat /run/regent/min-free-disk')).out) < 2 ** 50;
-        await until('containers have the usual threshold', isReset, 60_000, 500);
+        await until('containers have the usual threshold', async () => (await thresholdOf(await leader())) < 2 ** 50, 60_000, 500);
       });
       await restartDaemon(`${config}min-free-disk: ${2 ** 30}\n`);
       const id = await follower();
       const taskId = (await status()).containers.find(({ containerId }) => containerId === id)?.taskId;
-      // The container's kernel supervisor can neither stop root nor delete its file.
-      await inside(id, 'fallocate --length 300M /tmp/big', 'root');
+      await until('the container has the threshold', async () => (await thresholdOf(id)) === 2 ** 50, 60_000, 500);
+      // The kernel supervisor can neither stop root nor delete its files. It samples often only below the threshold, and blames only
+      // growth between two samples, so the first file may escape it.
+      await inside(id, 'fallocate --length 300M /tmp/big; sleep 3; fallocate --length 300M /tmp/bigger', 'root');
       await until('it is replaced', () => isReplaced(id), 120_000, 500);
       assert.partialDeepStrictEqual((await status()).decisions, [{ code: 'disk.container_killed', fields: { containerId: taskId } }]);
     });
