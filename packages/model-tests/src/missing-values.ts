@@ -1,6 +1,6 @@
 /** Finds values that the machine reads although the model does not give them, so that the search tried only `undefined`. */
 import type { AnyEventObject } from 'xstate';
-import { eventsFor } from './moves.ts';
+import { eventsFor, isDefault } from './moves.ts';
 import type { Subject } from './options.ts';
 import { failure, type Run } from './run.ts';
 import { search } from './search.ts';
@@ -8,9 +8,9 @@ import { Stepper } from './stepper.ts';
 import { configured } from './strategies.ts';
 
 /** One line for each option that lacks values, after a search with this stepper. */
-export function missingValues({ subject, unanswered, lookups }: Stepper, isIncomplete = false): readonly string[] {
+export function missingValues({ subject, unanswered, lookups, hasUsedDefaults }: Stepper, isIncomplete = false): readonly string[] {
   // A function gives whole events, and errors alone are not worth a second search if the result is incomplete anyway.
-  const isProbed = !isIncomplete || typeof subject.options.events !== 'function';
+  const isProbed = hasUsedDefaults && (!isIncomplete || typeof subject.options.events !== 'function');
   const { payloads, errors } = isProbed ? absentFields(subject, isIncomplete) : { payloads: new Set<string>(), errors: new Set<string>() };
   const lists: Readonly<Record<string, ReadonlySet<string>>> = {
     'the machine reads outputs that were not given (`answers`)': unanswered,
@@ -38,9 +38,8 @@ function absentFields(
 ): { readonly payloads: ReadonlySet<string>; readonly errors: ReadonlySet<string> } {
   const { machine, options } = subject;
   const [payloads, errors] = [new Set<string>(), new Set<string>()];
-  const given = options.events ?? [];
   const watchedEvent = (event: AnyEventObject, run: Run): AnyEventObject =>
-    typeof given === 'function' || given.includes(event) ? event : watched(event, event.type, payloads, () => run.isMoving);
+    isDefault(subject, { kind: 'event', event }) ? watched(event, event.type, payloads, () => run.isMoving) : event;
   const probe: Subject = {
     machine,
     options: {

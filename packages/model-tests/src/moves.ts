@@ -21,6 +21,12 @@ export function eventsFor(subject: Subject, run: Run): readonly AnyEventObject[]
   return events;
 }
 
+/** Whether a move carries an event or an error that the model does not give. */
+export function isDefault({ options: { events = [] } }: Subject, move: Move): boolean {
+  if (move.kind === 'event') return typeof events !== 'function' && !events.includes(move.event);
+  return move.kind === 'fail' && !('error' in move);
+}
+
 export function eventMoves(subject: Subject, run: Run): readonly Move[] {
   return eventsFor(subject, run).map((event) => ({ kind: 'event', event }));
 }

@@ -6,6 +6,7 @@ import type { Coverage } from './coverage.ts';
 import { identify } from './fingerprint.ts';
 import { capture, Heap, type Image } from './heap.ts';
 import { judgeResult, type Monitor } from './invariants.ts';
+import { isDefault } from './moves.ts';
 import type { Judge, Subject } from './options.ts';
 import { errorOf, history, Lookups, Run, type Checkpoint } from './run.ts';
 import { show } from './say.ts';
@@ -48,6 +49,8 @@ export class Stepper {
   /** Actors whose output the machine read although `answers` has none. */
   readonly unanswered = new Set<string>();
   readonly lookups = new Lookups();
+  /** Whether any move carried a default event or error. */
+  hasUsedDefaults = false;
   hasErrors = false;
   hasStarted = false;
   /** Work spent on returning to positions, in moves. */
@@ -90,6 +93,7 @@ export class Stepper {
   step(from: Position, move: Move): Position | null {
     if (this.#checked !== from && this.#monitors.some(({ isStateful }) => isStateful)) this.#catchUp(from);
     this.visit(from);
+    this.hasUsedDefaults ||= isDefault(this.subject, move);
     let position: Position;
     try {
       position = this.#make(from, move);

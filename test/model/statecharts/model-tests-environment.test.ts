@@ -201,3 +201,14 @@ describe('a failure', () => {
     assert.ok(stdout.includes(builtIn) && !stdout.includes('packages/model-tests'), stdout);
   });
 });
+
+test('a model that gives every event and error runs each move once', () => {
+  const count = mock.fn(({ context }) => (context.count + 1) % 5);
+  const machine = createMachine({
+    context: { count: 0 },
+    invoke: { id: 'load', src: fromPromise(assert.fail), onError: {} },
+    on: { ADD: { actions: assign({ count }) } },
+  });
+  const { states, isComplete } = checkModel(machine, { events: [{ type: 'ADD' }], failures: { load: [new Error('offline')] } });
+  assert.deepEqual([isComplete, count.mock.callCount()], [true, states]);
+});
