@@ -22,7 +22,8 @@ export function eventsFor(subject: Subject, run: Run): readonly AnyEventObject[]
 }
 
 /** Whether a move carries an event or an error that the model does not give. */
-export function isDefault({ options: { events = [] } }: Subject, move: Move): boolean {
+export function isDefault({ options }: Subject, move: Move): boolean {
+  const events = options.events ?? [];
   if (move.kind === 'event') return typeof events !== 'function' && !events.includes(move.event);
   return move.kind === 'fail' && !('error' in move);
 }

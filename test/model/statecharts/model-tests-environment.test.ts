@@ -212,3 +212,9 @@ test('a model that gives every event and error runs each move once', () => {
   const { states, isComplete } = checkModel(machine, { events: [{ type: 'ADD' }], failures: { load: [new Error('offline')] } });
   assert.deepEqual([isComplete, count.mock.callCount()], [true, states]);
 });
+
+test('paths treat `events: null` as no given events', () => {
+  const machine = createMachine({ initial: 'a', states: { a: { on: { GO: 'b' } }, b: {} } });
+  const { paths, untaken } = transitionPaths(machine, { events: null });
+  assert.deepEqual([paths.length, untaken], [1, []]);
+});
